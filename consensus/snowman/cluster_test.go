@@ -114,6 +114,17 @@ func TestStakeCountsAndALateMemberBootstraps(t *testing.T) {
 	})
 }
 
+func TestParametersForSmallNetworksTolerateOneOfFourDown(t *testing.T) {
+	p := Defaults()
+	p.K, p.AlphaPreference, p.AlphaConfidence = 90, 46, 60
+	risk, err := p.Risk(7, 1, 50)
+	require.NoError(t, err)
+	require.InDelta(t, 0.44, risk, 0.01)
+	simulate(t, assure.Cluster{Protocol: family(p), Members: 4}, func(ctx context.Context, n *assure.Network) error {
+		return errors.Join(n.Reach(ctx, 2), n.Stop(ctx, 3), n.Reach(ctx, 12, 0, 1, 2))
+	})
+}
+
 func TestCertificateNeedsTwoThirds(t *testing.T) {
 	var config host.Config
 	simulate(t, assure.Cluster{Protocol: Protocol(), Members: 2, Configure: func(_ int, c *host.Config) { config = *c }}, func(ctx context.Context, n *assure.Network) error {

@@ -41,8 +41,8 @@
 // receives every member's signature for every block. Only members relay polls, so they must reach each
 // other without full nodes. A relay is throttled for what it forwards.
 //
-// On an idle chain, a Byzantine member can use up the proposers' windows by naming an unknown block.
-// Several members then propose at once, which costs polls.
+// A Byzantine member can have blocks made sooner than the application wants, by proposing one or by
+// naming an unknown one. The proposers keep their turns.
 //
 // # Sources
 //
@@ -58,6 +58,8 @@
 //   - An answer lists the preferred chain, and a poll does not wait for blocks that are being fetched.
 //   - The preference is durable. The confidence is not.
 //   - Proposals go to all members. Windows are timed by each receiver, without timestamps.
+//   - A rival of a processing block is fetched only if one of its height's proposers offers it, or
+//     a member that a poll has drawn prefers it.
 //   - A member is benched after one timeout, until its next answer, and loses its windows. Late
 //     answers double the timeout, up to 16 times its length. It halves every 16 heights.
 package snowman

@@ -42,6 +42,7 @@ func newMessages() messages {
 		proposal: host.Facts("proposal", host.Admission[proposalSlot, block]{
 			View:   func(s proposalSlot) host.View { return viewOf(s.Height) },
 			Check:  checkProposal,
+			Lazy:   true, // any member may propose at any height: see ruleIssue
 			Bodies: func(_ proposalSlot, b block) []chain.Hash { return []chain.Hash{b.ID} },
 		}),
 		acceptance: host.Facts("acceptance", host.Admission[uint64, chain.Hash]{View: viewOf}),

@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/assure"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/ruletest"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim"
@@ -229,6 +230,57 @@ func TestProposersWaitForTheirWindows(t *testing.T) {
 		m.receive(m.voteFor('b'), m.peers[0])
 		m.Equal(1, m.validate(true), "a refused block is tried again if a peer prefers it")
 	})
+}
+
+// undrawn returns a peer that is none of the first height's proposers.
+func (m *member) undrawn() rule.Peer {
+	drawn := stakesOf(m.epoch.Members).proposers(chain.Hash{}, 1)
+	return m.peers[slices.IndexFunc(m.peers, func(p rule.Peer) bool { return !slices.Contains(drawn, p) })]
+}
+
+func TestProposerWithoutWorkUsesItsTurnIfABlockWaits(t *testing.T) {
+	for name, offer := range map[string]func(m *member){
+		"a proposal": func(m *member) { m.propose('x', m.undrawn()) },
+		"a hint":     func(m *member) { m.receive(query{Height: 1, Chain: []chain.Hash{named('x')}}, m.undrawn()) },
+	} {
+		withMember(t, func(m *member) {
+			m.bootstrap()
+			offer(m)
+			m.sleep(2 * time.Second)
+			m.Len(take[host.Build](m), 1, name)
+			m.Zero(m.validate(true), name)
+		})
+	}
+}
+
+func TestRivalOfAnUndrawnMemberWaitsForAPoll(t *testing.T) {
+	withMember(t, func(m *member) {
+		m.rivals()
+		vote := m.voteFor('x')
+		m.propose('x', m.undrawn())
+		m.receive(query{Height: 1, Chain: []chain.Hash{named('y')}}, m.undrawn())
+		m.receive(chits{Batch: vote.Batch + 1, Height: 1, Chain: []chain.Hash{named('z')}}, m.undrawn())
+		m.sleep(time.Minute)
+		m.Zero(m.validate(true))
+		m.Empty(take[host.Build](m), "a rival is no work")
+		m.receive(vote, m.undrawn())
+		m.Equal(1, m.validate(true))
+	})
+}
+
+func TestBodyIsFetchedOnlyInItsProposersWindow(t *testing.T) {
+	e := ruletest.Epoch(0, 1e9, 1e9, 1)
+	require.NoError(t, ruletest.RunSolo(Protocol(), ruletest.Config(e), func(s *ruletest.Solo) {
+		for height := uint64(1); height <= 3; height++ {
+			body := ruletest.Body(height, chain.Hash{}, "junk")
+			fact := ruletest.Fact(0, 2, proposalSlot{Height: height}, block{Height: height, ID: chain.HashOf(body)})
+			s.Receive("peer", fact)
+			require.True(t, s.Relays(fact))
+			require.False(t, s.Offer(body))
+		}
+		s.Wait(windows * time.Second)
+		require.True(t, s.Offer(ruletest.Body(1, chain.Hash{}, "junk")), "after the windows anybody may propose")
+	}))
 }
 
 func TestBootstrapWaitsForTheFrontier(t *testing.T) {
