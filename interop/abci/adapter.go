@@ -37,11 +37,11 @@ type adapter struct {
 	contested               *stm.Var[int64]          // the height of the last stale block
 	processed               []byte                   // the payload of the last Prepare, until the next Validate
 
-	omissions *stm.Var[uint16] // a bit for each recent block: see noteOmissions
-	renewals  stm.Var[uint64]  // see DropRequest
-	turnEnds  time.Time        // see keepTurn; zero after each decision
-	lost      lostTurns        // see passesForSignature
-	early     earlyBlock       // see checkPace
+	omissions *stm.Var[omissions] // see noteOmissions
+	renewals  stm.Var[uint64]     // see DropRequest
+	turnEnds  time.Time           // see keepTurn; zero after each decision
+	lost      lostTurns           // see passesForSignature
+	early     earlyBlock          // see checkPace
 }
 
 func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {

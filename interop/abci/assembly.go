@@ -91,7 +91,7 @@ func (n *Node) newAdapter(ctx context.Context) *adapter {
 		config: &n.config, genesis: n.genesis, rules: n.rules, blocks: n.blocks, view: n.view, app: n.app, replica: n.replica,
 		pool: n.pool, evidence: n.evidence, voting: n.voting, executor: n.executor,
 		committedAt: stm.NewVar(past), proposedAt: stm.NewVar(past),
-		held: map[proposalID]time.Time{}, contested: stm.NewVar(int64(0)), omissions: stm.NewVar(uint16(0)),
+		held: map[proposalID]time.Time{}, contested: stm.NewVar(int64(0)), omissions: stm.NewVar(omissions{}),
 	}
 }
 

@@ -2,7 +2,6 @@ package abci
 
 import (
 	"context"
-	"math/bits"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
@@ -14,9 +13,6 @@ import (
 // The host replaces a leader that leaves a request waiting. Transactions cannot serve as requests, since
 // PrepareProposal may leave them out. The adapter lists the leader's duties instead.
 var _ host.RequestPool = (*adapter)(nil)
-
-// omissionsMax is how many of the last 16 blocks may leave out signatures or evidence.
-const omissionsMax = 3
 
 // duty names something that the leader owes.
 type duty struct {
@@ -31,7 +27,7 @@ func (a *adapter) PendingRequests(ctx context.Context, _ int) ([]host.Request, e
 		if a.blockDue(tx) {
 			pending = append(pending, host.Request{ID: blocks.Digest(duty{Height: a.view.State(tx).Height + 1, Renewal: renewal})})
 		}
-		if bits.OnesCount16(a.omissions.Get(tx)) > omissionsMax {
+		if a.omissions.Get(tx).excessive() {
 			pending = append(pending, host.Request{ID: blocks.Digest(duty{Renewal: renewal})})
 		}
 		return pending
@@ -57,10 +53,15 @@ func (a *adapter) noteOmissions(ctx context.Context, s blocks.State, b blocks.Bl
 	err := a.evidence.visitEvidence(ctx, s, func(v blocks.DoubleVote) {
 		omits = omits || len(b.DoubleVotes()) == 0 && s.TakesDoubleVote(nil, v)
 	})
-	recent := a.omissions.Load(ctx) << 1
-	if omits {
-		recent |= 1
+	if err != nil {
+		return err
 	}
-	set(ctx, a.omissions, recent)
-	return err
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		leader := -1 // a block's Proposer would not do, since a leader may sign with any of its keys
+		if replica := a.replica.Get(tx); replica != nil {
+			leader = replica.Status(tx).Leader
+		}
+		a.omissions.Set(tx, a.omissions.Get(tx).after(leader, omits))
+		return nil
+	})
 }
