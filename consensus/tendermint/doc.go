@@ -66,6 +66,6 @@
 // # Sources
 //
 // Buchman, Kwon, Milosevic: The latest gossip on BFT consensus, 2018, algorithm 1. Where the rules say more than the paper: a height
-// begins when there is work, the proposer has a timeout too, a polka of an earlier round also sets validValue, a round with a polka for nil
+// begins when there is work, the proposer has a timeout too, which the host may prolong, a polka of an earlier round also sets validValue, a round with a polka for nil
 // and no proposal ends without the precommit timeout, and a validator that is behind decides by a certificate.
 package tendermint

@@ -109,6 +109,8 @@ type settings struct {
 	paced  func(round uint64) time.Duration // if set, it takes the place of times.propose
 	facts  *host.FactKind[slot, said]
 	first  initial
+
+	awaitsOwnBuild func() bool // see host.Epoch; nil without the host
 }
 
 // initial is the state of a new machine. A replica begins with the zero value.

@@ -82,10 +82,17 @@ func ruleL28(over domain[said]) rule.Rule[*machine] {
 	})
 }
 
-// Lines 57 to 60.
+// Lines 57 to 60. The host may prolong a proposer's own timeout while getValue() is at work, since it cannot
+// propose after its prevote. Members that have timed a slow block would otherwise wait for one fresh proposer after another.
 func ruleL57() rule.Rule[*machine] {
 	return rule.Upon("L57 timeout propose", func(tx *rule.Tx, m *machine) bool {
 		return tx.Given("step = propose", m.step.Get(tx) == propose) &&
 			tx.Given("timeoutPropose", m.timeoutPropose.Expired(tx))
-	}, func(tx *rule.Tx, m *machine) { m.prevotes(tx, Value{}) })
+	}, func(tx *rule.Tx, m *machine) {
+		if m.settings.awaitsOwnBuild != nil && m.settings.awaitsOwnBuild() {
+			m.arm(tx, m.timeoutPropose, m.settings.times.propose)
+		} else {
+			m.prevotes(tx, Value{})
+		}
+	})
 }

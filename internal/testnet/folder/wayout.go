@@ -82,6 +82,8 @@ func withRemedies(cfg replica.Config, at Place) replica.Config {
 	}
 	cfg.CatchUp.PinRemedy = command("node") + " --join-block <URL of a node that you trust>"
 	cfg.CatchUp.RestoreRemedy = command("store", "restore") + " --replace --node <URL of a member that you trust>"
+	cfg.CatchUp.SentryRemedy = "stop the sentry and run there: " + ShellLine(cfg.App.Name, "store", "restore") +
+		" --home <its folder> --replace --from <the file of store checkpoint>"
 	return cfg
 }
 
