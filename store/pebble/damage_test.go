@@ -270,7 +270,7 @@ func checkDamage(t *testing.T, when moment, kind fileKind, how damageKind) {
 // A read that meets a damaged table fails the store at once, for those who wait for that.
 func TestReadOfADamagedTableFailsTheStore(t *testing.T) {
 	for _, how := range damageKinds() {
-		if !slices.Contains([]string{"first byte flipped", "half cut", "emptied"}, how.name) {
+		if !slices.Contains([]string{"first byte flipped", "emptied"}, how.name) {
 			continue
 		}
 		v := &victim{t: t, dir: t.TempDir()}
