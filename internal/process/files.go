@@ -37,9 +37,8 @@ func UsedEra(ctx context.Context, path string) (era uint64, known bool, _ error)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, false, nil
 	}
-	copied, unread := readGuardFile(filesOf(ctx), path+copySuffix)
-	differs := errors.Is(unread, fs.ErrNotExist) || unread == nil && f != copied // a damaged copy may have been equal
-	return f.era, f.generation > 0 && differs, err
+	copied, _ := readGuardFile(filesOf(ctx), path+copySuffix) // zero if there is none
+	return f.era, f.generation > 0 && f != copied, err
 }
 
 // guardFile is the content of a guard's file. The era has a line of its own, unless it is 0.

@@ -96,14 +96,3 @@ func TestAGuardThatReportsNeverStopsItsReplica(t *testing.T) {
 	require.NoError(t, sim.Run(1, run).Err)
 	require.ErrorIs(t, reported, fs.ErrNotExist)
 }
-
-// The file may come from a backup, and only its intact copy could say otherwise.
-func TestADamagedCopyLeavesTheEraUnknown(t *testing.T) {
-	for copied, want := range map[string]bool{"6\nera 2\n": true, "7\nera 2\n": false, "": false} {
-		files := process.MemoryFiles{"f": []byte("7\nera 2\n"), "f.backup": []byte(copied)}
-		era, known, err := process.UsedEra(files.Mount(t.Context()), "f")
-		require.NoError(t, err)
-		require.EqualValues(t, 2, era)
-		require.Equal(t, want, known, "beside %q", copied)
-	}
-}
