@@ -73,23 +73,25 @@ func TestNodeAdvisesWaitingForItsMigration(t *testing.T) {
 	}
 }
 
-// The quorum needs the paused validator, and each round of the dead one costs a timeout.
+// The quorum needs the paused validator. For one of the three, the next round is that of the dead
+// validator, and costs a whole timeout.
 func TestPauseDuringABuildIsNoSlowBlock(t *testing.T) {
-	var slow func() error
-	app := firstRelease()
-	app.Begin = func(*kvledger.Context) error { return slow() }
-	simulate(t, "tendermint", 4, app, func(n *network) {
-		slow = func() error { return env.Sleep(n.Ctx, 100*time.Millisecond) }
-		n.Start(0, 1, 2)
-		n.Reach(2, 0)
-		n.Await(0, "a build", func(tx *stm.Tx, r *replica) bool {
-			s, _ := r.Consensus(tx)
-			return s.Waiting == "the application to prepare a payload"
+	for paused := range 3 {
+		var work func() error
+		app := firstRelease()
+		app.Begin = func(*kvledger.Context) error { return work() }
+		simulate(t, "tendermint", 4, app, func(n *network) {
+			work = func() error { return env.Sleep(n.Ctx, 100*time.Millisecond) }
+			n.Start(0, 1, 2)
+			n.Await(paused, "a build", func(tx *stm.Tx, r *replica) bool {
+				s, _ := r.Consensus(tx)
+				return s.Waiting == "the application to prepare a payload"
+			})
+			n.Sleep(50 * time.Millisecond)
+			n.Must(n.At[paused].Pause(n.Ctx))
+			n.Sleep(3 * time.Minute)
+			n.Must(n.At[paused].Resume(n.Ctx))
+			n.Reach(n.Height(paused)+4, paused)
 		})
-		n.Sleep(50 * time.Millisecond)
-		n.Must(n.At[0].Pause(n.Ctx))
-		n.Sleep(10 * time.Minute)
-		n.Must(n.At[0].Resume(n.Ctx))
-		n.Reach(n.Height(0)+8, 0)
-	})
+	}
 }
