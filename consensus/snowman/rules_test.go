@@ -283,6 +283,19 @@ func TestBodyIsFetchedOnlyInItsProposersWindow(t *testing.T) {
 	}))
 }
 
+func TestFollowerFetchesTheFirstProposersBodyBeforeTheDecision(t *testing.T) {
+	e := ruletest.Epoch(0, 1e9, 1)
+	c := ruletest.Config(e)
+	c.Self = assure.ID(2)
+	require.NoError(t, ruletest.RunSolo(Protocol(), c, func(s *ruletest.Solo) {
+		for _, author := range []int{0, 1} {
+			body := ruletest.Body(1, chain.Hash{}, string(assure.ID(author)))
+			s.Receive("peer", ruletest.Fact(0, author, proposalSlot{Height: 1}, block{Height: 1, ID: chain.HashOf(body)}))
+			require.Equal(t, author == 0, s.Offer(body))
+		}
+	}))
+}
+
 func TestBootstrapWaitsForTheFrontier(t *testing.T) {
 	withMember(t, func(m *member) {
 		bootstrapped := func() bool {
