@@ -24,6 +24,7 @@ type probe struct {
 	idle     int           // answers in a row with the same index
 	took     time.Duration // its last answer
 	heard    time.Time     // when that arrived
+	joiner   bool          // that answer named no genesis, so the peer may belong to another cluster
 
 	failingSince time.Time // the first failure since then
 	lag          lagTimer
@@ -118,7 +119,7 @@ func (pr *prober) probe(ctx context.Context, peer ID) error {
 		if err := pr.followCopy(ctx, peer, p, steady); err != nil {
 			return err
 		}
-		if err := pr.followRival(ctx, peer, p); err != nil {
+		if err := pr.followRival(ctx, peer, p, p.patience(pr.config.Timeout)); err != nil {
 			return err
 		}
 		if err := pr.vouchers.afterPing(ctx, peer, p); err != nil {
@@ -157,7 +158,7 @@ func (pr *prober) ping(ctx context.Context, peer ID, within time.Duration) (p pr
 	if p.announcement, err = decodeAnnouncement([]byte(announced)); err != nil {
 		return p, unavailable("the answer of %s is malformed: %v", peer, err)
 	}
-	p.heard = env.Now(ctx)
+	p.heard, p.joiner = env.Now(ctx), theirs == pr.protocol
 	p.applied, p.took, p.author = response.Index, p.heard.Sub(began), peer
 	if !pr.signer.Load(ctx).valid(p.statement) {
 		p.signature = nil

@@ -76,26 +76,37 @@ func (v *clusterView) mayBeSecondCluster(tx *stm.Tx) bool {
 	return !v.identity.get(tx).Joiner && v.standing(tx) == nil && (!v.hasCommands(tx) || v.quorumAnswers(tx))
 }
 
-// followRival introduces this founder to a voter that has refused its ping, and forgets a rival that has become
-// a member. One that is merely down stays a rival. The error is the store's.
-func (pr *prober) followRival(ctx context.Context, peer ID, last probe) error {
-	switch {
-	case last.err == nil:
-		return pr.storeRival(ctx, peer, false)
-	case errors.Is(last.err, ErrNotMember), errors.Is(last.err, ErrOtherCluster):
-		return pr.introduce(ctx, peer, last.patience(pr.config.Timeout))
-	}
-	return nil
+// mayBeRival reports whether a peer is a voter that this founder, which may be a second cluster, had in its first Peers.
+// One that was added later has joined this cluster.
+func (v *clusterView) mayBeRival(tx *stm.Tx, peer ID) bool {
+	return v.mayBeSecondCluster(tx) && slices.Contains(v.voters(tx), peer) && hasMember(v.identity.get(tx).Genesis.Founders, peer)
 }
 
-// introduce sends a founderNotice to a voter, and stores whether that is a rival. The error is the store's.
-func (pr *prober) introduce(ctx context.Context, peer ID, within time.Duration) error {
-	due := func(tx *stm.Tx) bool {
-		return pr.view.mayBeSecondCluster(tx) && slices.Contains(pr.view.voters(tx), peer)
-	}
-	if !peek(ctx, due) {
+// followRival acts on a ping. It introduces this founder to a voter that may belong to another cluster, and forgets a
+// rival that has become a member. One that is merely down stays a rival. The error is the store's.
+func (pr *prober) followRival(ctx context.Context, peer ID, last probe, within time.Duration) error {
+	refused := errors.Is(last.err, ErrNotMember) || errors.Is(last.err, ErrOtherCluster)
+	if last.err != nil && !refused {
 		return nil
 	}
+	doubtful := peek(ctx, func(tx *stm.Tx) bool {
+		// An old member that has joined its cluster refuses no ping of a learner, and cannot compare origins.
+		return (refused || last.joiner && !pr.view.hasCommands(tx)) && pr.view.mayBeRival(tx, peer)
+	})
+	if doubtful && errors.Is(pr.introduce(ctx, peer, within), errRunsWithout) {
+		return pr.storeRival(ctx, peer, !peek(ctx, pr.view.hasCommands))
+	}
+	if doubtful || refused {
+		return nil // a rival that replays its log may not know yet that it has commands
+	}
+	if err := pr.storeRival(ctx, peer, false); err != nil {
+		return err
+	}
+	return pr.adoptRivals(ctx, last.rivals)
+}
+
+// introduce sends a founderNotice to a voter, and returns its refusal.
+func (pr *prober) introduce(ctx context.Context, peer ID, within time.Duration) error {
 	notice, err := json.Marshal(founderNotice{peek(ctx, pr.view.origin)})
 	if err != nil {
 		return err
@@ -103,10 +114,29 @@ func (pr *prober) introduce(ctx context.Context, peer ID, within time.Duration) 
 	limited, cancel := env.WithTimeout(ctx, within)
 	defer cancel()
 	_, err = received(pr.links.pool.Introduce(limited, peer, notice))
-	if !errors.Is(err, errRunsWithout) {
-		return nil // a rival that replays its log may not know yet that it has commands
+	return err
+}
+
+// adoptRivals stores the rivals that another founder has announced. That founder still votes, so a leader that has
+// never met them would otherwise order the first command.
+func (pr *prober) adoptRivals(ctx context.Context, announced []ID) error {
+	if pr.traits.Byzantine { // the word of one voter proves nothing
+		return nil
 	}
-	return pr.storeRival(ctx, peer, !peek(ctx, pr.view.hasCommands))
+	for _, id := range announced {
+		credible := peek(ctx, func(tx *stm.Tx) bool {
+			p, probed := pr.view.probes.Get(tx)[id]
+			answers := id == pr.self || probed && p.err == nil // this member then knows better
+			return !answers && !pr.view.hasCommands(tx) && pr.view.mayBeRival(tx, id)
+		})
+		if !credible {
+			continue
+		}
+		if err := pr.storeRival(ctx, id, true); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (pr *prober) storeRival(ctx context.Context, peer ID, rival bool) error {
@@ -132,12 +162,14 @@ func (pr *prober) checkRivals(ctx context.Context) error {
 		return slices.DeleteFunc(pr.view.voters(tx), func(id ID) bool {
 			p, probed := pr.view.probes.Get(tx)[id]
 			hangs := errors.Is(p.err, ErrUnavailable) && p.silent()
-			return probed && p.err == nil || hangs || !slices.Contains(connected, id)
+			return probed && p.err == nil && !p.joiner || hangs || !slices.Contains(connected, id)
 		})
 	})
 	if len(doubtful) > 0 {
 		failures := gather(ctx, doubtful, nil, func(ctx context.Context, id ID) (error, bool) {
-			err := pr.introduce(ctx, id, pr.config.Timeout)
+			p, err := pr.ping(ctx, id, pr.config.Timeout)
+			p.err = err
+			err = pr.followRival(ctx, id, p, pr.config.Timeout)
 			return err, err != nil
 		})
 		if len(failures) > 0 {

@@ -155,6 +155,71 @@ func TestOtherWaysToForgetJoin(t *testing.T) {
 	}
 }
 
+func TestFounderThatHasMetTheOldMemberTellsTheOthers(t *testing.T) {
+	onEachLog(t, func(w *world) {
+		old, added := w.sole(), w.newMembers(3)
+		w.add(old.Client, 1)
+		all := append(added, old)
+		w.startWith(all, added[0])
+		w.sleep(3 * time.Second)
+		old.stop()
+		w.startWith(all, added[1:]...)
+		w.expectHeldBack(added[2], added[1], added[0])
+
+		old.wipe()
+		w.startWith(all, old)
+		w.Equal(1, w.add(added[2].Client, 1))
+	})
+}
+
+// replacement returns the only member of a cluster, which has joined it and so does not know its genesis.
+func (w *world) replacement() *testMember {
+	first := w.sole()
+	m := w.joiner(first)
+	w.NoError(first.ChangeMembers(w.ctx, MemberChange{Add: addressesOf(m), Remove: []ID{first.id}}))
+	first.stop()
+	return m
+}
+
+func TestOldMemberThatHasJoinedHoldsFoundersBack(t *testing.T) {
+	onEachLog(t, func(w *world) {
+		old, added := w.replacement(), w.newMembers(2)
+		w.add(old.Client, 1)
+		w.NoError(old.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(added...)}))
+		w.startWith(append(added, old), added...)
+		w.expectHeldBack(added...)
+		w.expectJoinNamed(true, old)
+		w.Equal(2, w.add(old.Client, 1))
+	})
+}
+
+func TestClusterStartsBesideAFounderWithJoin(t *testing.T) {
+	onEachLog(t, func(w *world) {
+		all := w.founders()
+		all[0].config.Join, all[0].doomed = true, true
+		w.startWith(all, all...)
+		w.sleep(10 * time.Second)
+		w.Equal(1, w.add(all[1].Client, 1))
+	})
+}
+
+func TestFounderThatMissedItsRemovalIsNoSecondCluster(t *testing.T) {
+	onEachLog(t, func(w *world) {
+		m := w.cluster()
+		joined := w.joiner(m...)
+		w.NoError(m[0].ChangeMembers(w.ctx, MemberChange{Add: addressesOf(joined)}))
+		w.NoError(m[2].Barrier(w.ctx))
+		m[2].stop()
+		w.NoError(m[0].ChangeMembers(w.ctx, MemberChange{Remove: []ID{m[2].id}}))
+		w.add(m[0].Client, 1)
+		w.sleep(5 * time.Second)
+		w.NoError(m[2].start())
+		w.sleep(8 * time.Second)
+		w.Empty(joined.status().Warnings)
+		w.NotContains(strings.Join(m[2].status().Warnings, "\n"), "another cluster")
+	})
+}
+
 func TestFoundersWithoutAQuorumNameJoin(t *testing.T) {
 	everyShape(t, func(w *world) {
 		old := w.cluster()
