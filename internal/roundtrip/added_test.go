@@ -5,7 +5,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/registry/registrytest"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 // Older and Newer are one type in two releases.
 type (

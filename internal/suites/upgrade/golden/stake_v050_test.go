@@ -16,7 +16,9 @@ import (
 
 const version1Suffix = ".version1"
 
-func TestReleasedChainsOfVersion1(t *testing.T) { requireSamples(t, version1Suffix, version1Samples(t)) }
+func TestReleasedChainsOfVersion1(t *testing.T) {
+	requireSamples(t, version1Suffix, version1Samples(t))
+}
 
 func TestRecordChainsOfVersion1(t *testing.T) {
 	if *recordTo == "" {
