@@ -18,6 +18,10 @@ import (
 // historyMax limits the confirmed entries. An open one stays until a command has settled it, unless it was refused.
 const historyMax = 256
 
+// openSuffix names an empty file that is beside a history while that has an open entry. A history that is
+// cut short or zeroed no longer shows whether it had one.
+const openSuffix = ".open"
+
 // sentTransfer is one entry of an account's history.
 type sentTransfer struct {
 	Hash  chain.Hash `json:"hash"`
@@ -64,9 +68,10 @@ func (w Wallet) history(k Key, era uint64) *history {
 func readHistory(file string) *history {
 	text, err := os.ReadFile(file)
 	h := &history{file: file, unread: err != nil && !errors.Is(err, fs.ErrNotExist)}
-	if json.Unmarshal(text, &h.entries) != nil {
+	if err == nil && json.Unmarshal(text, &h.entries) != nil {
 		// Without confirmed entries, the node's check remains. Only an open one protects against paying twice.
-		h.damaged = bytes.Contains(text, []byte(`"open"`)) || bytes.Contains(text, []byte(`"checksum"`))
+		_, unmarked := os.Stat(file + openSuffix) // releases up to v0.5.0 write no such file
+		h.damaged = unmarked == nil || bytes.Contains(text, []byte(`"open"`)) || bytes.Contains(text, []byte(`"checksum"`))
 	}
 	h.damaged = h.damaged || slices.ContainsFunc(h.entries, sentTransfer.isDamaged)
 	return h
@@ -135,7 +140,20 @@ func (h *history) save() bool {
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) { // the file may still be writable
 		err = os.WriteFile(h.file, text, 0o600)
 	}
-	return err == nil
+	if err != nil {
+		return false
+	}
+	h.markOpen()
+	return true
+}
+
+// markOpen creates or deletes the file with openSuffix. It ignores errors, since an intact history does not need that file.
+func (h *history) markOpen() {
+	if slices.ContainsFunc(h.entries, func(s sentTransfer) bool { return s.Open }) {
+		_ = os.WriteFile(h.file+openSuffix, nil, 0o600)
+	} else {
+		_ = os.Remove(h.file + openSuffix)
+	}
 }
 
 // confirmed returns the last transaction with a nonce that a node has taken, if there is one.

@@ -69,9 +69,21 @@ func TestDamagedHistoryIsRefusedOrKeepsItsOpenEntry(t *testing.T) {
 			require.Equal(t, open, h.entries[0], "%s", flipped)
 		}
 	}
+}
 
-	require.NoError(t, os.WriteFile(file, []byte(`[{"nonce":`), 0o600))
-	require.NoError(t, readHistory(file).check(), "confirmed entries are only a help")
+func TestUnreadableHistoryIsRefusedOnlyIfItHadAnOpenEntry(t *testing.T) {
+	for _, remains := range []string{"", "\x00\x00\x00", `[{"nonce":`} {
+		for _, open := range []bool{true, false} {
+			h := readHistory(filepath.Join(t.TempDir(), "alice.sent"))
+			require.True(t, h.put(sentTransfer{Open: true}))
+			require.True(t, h.put(sentTransfer{Open: open}))
+			require.NoError(t, os.WriteFile(h.file, []byte(remains), 0o600))
+			require.Equal(t, open, readHistory(h.file).check() != nil, "%q", remains)
+
+			require.NoError(t, os.Remove(h.file))
+			require.NoError(t, readHistory(h.file).check(), "deleting the file is the remedy")
+		}
+	}
 }
 
 func TestHistoryNeverWritesIntoItsFile(t *testing.T) {
