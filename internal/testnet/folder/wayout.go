@@ -55,13 +55,21 @@ func WithWayOut(err error, a *app.App, at Place) error {
 			where = " (it was in " + last + ": is that mounted?)"
 		}
 		at.Data = cmp.Or(at.Data, DataElsewhere(at.Home))
-		return fmt.Errorf("%w; put back the db/ that the node last ran with%s%s", err, where, wayBack(a, at))
+		advice, restorable := wayBack(a, at)
+		if errors.Is(err, pebble.ErrCorrupt) { // the db/ that the node last ran with is the damaged one
+			return fmt.Errorf("%w; %s", err, advice)
+		}
+		otherwise := "; otherwise, "
+		if restorable {
+			otherwise = ", or "
+		}
+		return fmt.Errorf("%w; put back the db/ that the node last ran with%s%s%s", err, where, otherwise, advice)
 	}
 	return err
 }
 
-// wayBack continues the advice of WithWayOut with what to do if that db/ is gone.
-func wayBack(a *app.App, at Place) string {
+// wayBack says what to do if a node's store is gone for good, and whether that is to restore it.
+func wayBack(a *app.App, at Place) (advice string, restorable bool) {
 	name, _ := home.ReadConsensus(at.Home) // without a name, store restore gives the advice
 	if name == "" && at.Data != "" {
 		name, _ = home.ReadConsensus(at.Data)
@@ -69,10 +77,10 @@ func wayBack(a *app.App, at Place) string {
 	config, _ := home.ReadConfig(at.Home)
 	entry, _ := a.Protocols.Lookup(name) // likewise with an unknown one
 	if err := CheckRestorable(name, entry.Traits, config.Standby); err != nil && config.Leader != "" {
-		return "; otherwise, " + err.Error()
+		return err.Error(), false
 	}
 	restore := ShellLine(append([]string{a.Name, "store", "restore"}, at.flags()...)...)
-	return ", or move db/ aside and run: " + restore + " --node <URL of a running member>"
+	return "move db/ aside and run: " + restore + " --node <URL of a running member>", true
 }
 
 // withRemedies names the commands that repair a node which cannot catch up by itself.
