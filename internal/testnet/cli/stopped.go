@@ -18,7 +18,7 @@ import (
 // A store that is opened twice loses writes, so the functions in this file look for other signs of a running node.
 
 const (
-	// silenceMax is the time within which a running node changes its store. A validator does so every two seconds.
+	// silenceMax is the time within which a running node changes its store. It does so every two seconds.
 	silenceMax = 6 * time.Second
 	// answerMax is the time within which a node that is not paused tells its status.
 	answerMax = 3 * time.Second

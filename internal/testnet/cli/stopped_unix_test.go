@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/testport"
 )
 
 // whilePaused runs f while a node's process is stopped by a signal.
@@ -70,6 +72,20 @@ func TestCommandsSpareANodeWithHiddenLocks(t *testing.T) {
 	require.NoError(t, n.cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(t, n.cmd.Wait(), n.stderr)
 	require.Equal(t, paid.Nonce+1, send(t, dir, spawn(t, nodeDir), "alice", "bob", 7).Nonce)
+}
+
+func TestCommandsSpareANodeThatHasNothingToWrite(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	mustRun(t, "init", "--out", dir, "--nodes", "1", "--full-nodes", "1", "--consensus", "leaderschedule",
+		"--p2p-port", fmt.Sprint(testport.Reserve(t, 2)), "--http-port", fmt.Sprint(testport.Reserve(t, 2)))
+	nodeDir := filepath.Join(dir, home.NodeName(1))
+	n := spawn(t, nodeDir) // it gets no block, and has no guard
+	statusAbove(t, n, 0)
+	hideLocks(t, n, nodeDir)
+	for range 2 { // the first could see a write of the node's start
+		mustFail(t, "without a visible lock", "reset", "--home", dir, "--yes")
+	}
 }
 
 func TestContainerIsToldFromItsCopy(t *testing.T) {

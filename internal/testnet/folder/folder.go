@@ -64,6 +64,9 @@ func Listen(ctx context.Context, s *registry.Scope, dir string, cfg replica.Conf
 	if err := lockIn(s, dir); err != nil {
 		return nil, fmt.Errorf("opening %s: %w", cfg.Dir, err)
 	}
+	if err := keepTouching(ctx, s, dir); err != nil {
+		return nil, err
+	}
 	if warning := cfg.App.VariantWarning(cfg.Consensus); warning != "" {
 		fmt.Fprintf(stderr, "%s: warning: %s\n", cfg.App.Name, warning)
 	}

@@ -10,10 +10,28 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
 )
 
-// watchPause is the time between two looks at a store's files.
-const watchPause = 100 * time.Millisecond
+const (
+	watchPause = 100 * time.Millisecond // between two looks at a store's files
+	touchPause = 2 * time.Second        // see keepTouching
+)
+
+// keepTouching sets the time of the store's lock file until s ends, so that CheckUnwritten also notices a
+// node that has nothing to write. It must not open that file, since closing it would release the lock.
+func keepTouching(ctx context.Context, s *registry.Scope, dir string) error {
+	return s.Daemon(ctx, "touch "+dir, func(ctx context.Context, ready func()) error {
+		ready()
+		for {
+			if err := env.Sleep(ctx, touchPause); err != nil {
+				return err
+			}
+			now := env.Now(ctx)
+			_ = os.Chtimes(filepath.Join(StoreDir(dir), "LOCK"), now, now) // the node works without it
+		}
+	})
+}
 
 // IsOpenWithoutLock reports whether the store in a data directory was not closed, although no lock on that
 // directory is visible. Its node has then crashed, or runs where its locks are hidden, or the directory is a copy.
