@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"time"
 
 	cryptopb "github.com/cometbft/cometbft/api/cometbft/crypto/v1"
 	statepb "github.com/cometbft/cometbft/api/cometbft/state/v1"
@@ -17,10 +19,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/syndtr/goleveldb/leveldb"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/damage"
 	"github.com/synodkit/synod/interop/abci"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/store/pebble"
 )
 
@@ -55,7 +59,11 @@ func rollBack(ctx context.Context, s *registry.Scope, w io.Writer, home string, 
 	if exists, err := pebble.Exists(path); !exists {
 		return errors.Join(fmt.Errorf("there is no store in %s", path), err)
 	}
-	db, err := pebble.Open(s, path, pebble.Config{})
+	var db *pebble.DB
+	err = checkUnwritten(ctx, path)
+	if err == nil {
+		db, err = pebble.Open(s, path, pebble.Config{})
+	}
 	if errors.Is(err, pebble.ErrLocked) {
 		return fmt.Errorf("%w; the node must be stopped", err)
 	}
@@ -80,6 +88,19 @@ func rollBack(ctx context.Context, s *registry.Scope, w io.Writer, home string, 
 		_, err = fmt.Fprintf(w, "the application is back at block %d, app hash %X\n", to.Height, to.AppHash)
 	}
 	return err
+}
+
+// silenceMax is the time within which a running validator changes its store. It does so every two seconds.
+const silenceMax = 6 * time.Second
+
+// checkUnwritten watches a store that was not closed, and returns pebble.ErrLocked if it changes. The host
+// does not see the lock of a node in a virtual machine, and a store that is opened twice loses writes.
+func checkUnwritten(ctx context.Context, path string) error {
+	marker, _ := os.ReadFile(filepath.Join(path, "SYNOD")) // pebble.Open reports the error
+	if !bytes.HasSuffix(marker, []byte(" open\n")) {
+		return nil
+	}
+	return pebble.View(ctx, path, pebble.Config{}, func(ctx context.Context, _ store.Store) error { return env.Sleep(ctx, silenceMax) })
 }
 
 // cometState has placeholders for the fields that must parse and are not used.
