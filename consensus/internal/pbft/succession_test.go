@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
@@ -99,6 +100,31 @@ func TestSilentMembersWithOneNameAreReplaced(t *testing.T) {
 		}
 		last = s.value(s.current(last, at), chain.Hash{1}, at.Round, Nobody)
 	}
+}
+
+// The first and the last member have one name. A turn that passed from one to the other would skip all between.
+func TestMembersWithOneNameKeepTheirPlaces(t *testing.T) {
+	var members []consensus.Member
+	for _, id := range []consensus.ID{"ejbjbbgijfdghfdb", "f", "g", "h", "i", "j", "llbpijlaiaolkeik"} {
+		members = append(members, consensus.Member{ID: id, Weight: 1})
+	}
+	set, err := consensus.NewSet(members...)
+	require.NoError(t, err)
+	s, last := rotating().successionOf(host.Epoch{Members: set, Rotation: set.Rotation(), Version: 1}), Value{}
+	decisions := make([]int, set.Len())
+	for height := range uint64(42) {
+		last = s.value(s.current(last, host.View{Height: height + 1}), chain.Hash{1}, 0, Nobody)
+		decisions[last.Leader]++
+	}
+	assert.Equal(t, []int{6, 6, 6, 6, 6, 6, 6}, decisions)
+
+	s, last = New(Names{}, turnsOf{}, true).successionOf(host.Epoch{Members: set, Version: 1}), Value{}
+	var replacements []rule.Peer
+	for height := range uint64(8) {
+		last = s.value(s.current(last, host.View{Height: height + 1, Round: 1}), chain.Hash{1}, 1, Nobody)
+		replacements = append(replacements, last.Leader)
+	}
+	assert.Equal(t, []rule.Peer{1, 2, 3, 4, 5, 6, 0, 1}, replacements, "a stable leader is deposed at each height")
 }
 
 func TestMajoritiesFollowOneLeaderWhileTheySwitch(t *testing.T) {

@@ -50,9 +50,9 @@ func (s *succession) encode(t turn) string {
 // decode reads a decided value. The turn of a leader that has left is over.
 func (s *succession) decode(v Value) turn {
 	if v.lasting() {
-		t := turn{leader: Nobody, blacklist: s.names.Decode(v.Rotation[leaderEnd:]), lasting: true}
-		if leader := s.names.Decode(v.Rotation[2:leaderEnd]); len(leader) > 0 {
-			t.leader, t.decisions = leader[0], v.Rotation[1]
+		t := turn{leader: s.namedLeader(v), blacklist: s.names.Decode(v.Rotation[leaderEnd:]), lasting: true}
+		if t.leader != Nobody {
+			t.decisions = v.Rotation[1]
 		}
 		return t
 	}
@@ -64,4 +64,17 @@ func (s *succession) decode(v Value) turn {
 		}
 	}
 	return t
+}
+
+// namedLeader returns the leader of a value of version 1, or Nobody if it has left. Its number counts while
+// the name fits. Two members with one name could otherwise pass the turn between them, and skip all others.
+func (s *succession) namedLeader(v Value) rule.Peer {
+	name := v.Rotation[2:leaderEnd]
+	if v.Leader < rule.Peer(s.members.Len()) && s.names.Encode(v.Leader) == name {
+		return v.Leader
+	}
+	if renumbered := s.names.Decode(name); len(renumbered) > 0 {
+		return renumbered[0]
+	}
+	return Nobody
 }
