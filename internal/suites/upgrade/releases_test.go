@@ -45,6 +45,7 @@ func oldest(program string) string {
 // release says what a release has. The lists are separated by spaces.
 type release struct {
 	protocols, shapes               string // all of the testnet's protocols, and one of each shape
+	changed                         string // further protocols for rolling upgrades, whose behaviour has changed since
 	serviceProtocols, serviceShapes string
 	serviceStates                   string // the values of -state for testdata/counters
 	serviceFormat                   uint64
@@ -125,6 +126,7 @@ var releases = map[string]release{
 		serviceShapes:    "raft modsmart jolteon mysticeti",
 		serviceStates:    "retained disk",
 		serviceFormat:    3,
+		changed:          "modsmart smartbft icc snowman",
 		optionalRules:    "mysticeti bullshark",
 		appVersion:       1,
 		sparse:           true,

@@ -42,7 +42,7 @@ func (w *network) requirePrefix(n *server, want []api.Block) {
 // shows that old and new nodes vote together.
 func TestRollingUpgrade(t *testing.T) {
 	r := needPrograms(t)
-	forEach(t, r.shapes, func(t *testing.T, protocol string) {
+	forEach(t, r.shapes+" "+r.changed, func(t *testing.T, protocol string) {
 		w := newNetwork(t, protocol, r.staking)
 		l := newLoad(w)
 		w.start(released(testnet), w.nodes...)
