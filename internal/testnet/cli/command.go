@@ -17,6 +17,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/decimal"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/registry"
 )
 
@@ -38,6 +39,9 @@ func (p *program) run(ctx context.Context, args []string) error {
 	root := p.newCommand()
 	if p.invalid != nil {
 		return p.invalid
+	}
+	if err := display.CheckVariable(); err != nil {
+		return err
 	}
 	root.SetArgs(append([]string{}, joinBooleans(root, args)...)) // cobra takes nil for os.Args
 	root.SetOut(p.stdout)
