@@ -35,7 +35,14 @@ type Member struct {
 	Votes  []string `json:"votes"` // in this round
 }
 
-// Validators is the body of /validators.
+// Seats is the body of /validators. Nodes of older releases send only the Validators.
+type Seats struct {
+	Validators
+	Upcoming []Validator `json:"upcoming,omitempty"` // the set once all changes so far are in effect
+	Former   []Validator `json:"former,omitempty"`   // validators of the genesis that have no seat now
+}
+
+// Validators is the set that is in effect.
 type Validators struct {
 	Epoch      uint64      `json:"epoch"`
 	Hash       chain.Hash  `json:"hash"` // of the set

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -23,9 +24,12 @@ func (c *Config) validatorName(id consensus.ID) string {
 // Validators returns the validators at the tip.
 func (n *Node) Validators(tx *stm.Tx) api.Validators {
 	epoch := n.Core.Epoch(tx)
-	out := api.Validators{Epoch: epoch.Number, Hash: epoch.SetHash()}
-	for _, v := range epoch.Validators {
-		out.Validators = append(out.Validators, api.Validator{
+	return api.Validators{Epoch: epoch.Number, Hash: epoch.SetHash(), Validators: n.named(epoch.Validators)}
+}
+
+func (n *Node) named(validators []ledger.Validator) (out []api.Validator) {
+	for _, v := range validators {
+		out = append(out, api.Validator{
 			Name: n.cfg.validatorName(consensus.ID(v.Key[:])), Key: v.Key.String(), Address: n.app.Address(v.Key), Weight: v.Weight,
 		})
 	}

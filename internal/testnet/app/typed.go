@@ -37,6 +37,7 @@ type opened interface {
 type states interface {
 	fragment(tx *stm.Tx) chain.Fragment
 	root(tx *stm.Tx) chain.Hash
+	upcoming(tx *stm.Tx) ledger.Epoch
 	account(ctx context.Context, address string) (spec.Account, error)
 	at(ctx context.Context, height chain.BlockNo) (ledgerState, chain.BlockNo, error)
 }
@@ -118,8 +119,12 @@ func (t typed[S, X]) start(ctx context.Context, p *Prepared, l Links) (*Node, er
 		return nil, err
 	}
 	slashing, _ := t.base.Ledger.(ledger.Slashing)
+	var staked ledger.Staked[S]
+	if p.engine.Stake {
+		staked, _ = t.base.Ledger.(ledger.Staked[S])
+	}
 	return &Node{
-		Core: n, slashing: slashing, Chain: n.Chain(), pool: n.Pool(), states: typedStates[S, X]{t.spec, n}, transactions: t.base.Ledger.Transactions,
+		Core: n, slashing: slashing, Chain: n.Chain(), pool: n.Pool(), states: typedStates[S, X]{t.spec, n, staked}, transactions: t.base.Ledger.Transactions,
 		lane: n.Pool().Lane(node.PublicLane), searched: new(stm.Var[[]chain.Tip]),
 		batches: gate.NewSemaphore(batchesMax), pastLookups: gate.NewSemaphore(pastLookupsMax), blockBytes: cmp.Or(int(p.cfg.BlockBytesMax), t.base.BodyBytesMax, defaultBlockBytes),
 		resolved: resolved{
@@ -138,8 +143,9 @@ func (t typed[S, X]) export(ctx context.Context, p *Prepared, height chain.Block
 }
 
 type typedStates[S, X any] struct {
-	spec spec.Ledger[S, X]
-	node *node.Node[S, X]
+	spec   spec.Ledger[S, X]
+	node   *node.Node[S, X]
+	staked ledger.Staked[S] // nil if the ledger or the protocol keeps the validators of the genesis
 }
 
 func (t typedStates[S, X]) fragment(tx *stm.Tx) chain.Fragment { return t.node.Selection(tx).Fragment }
@@ -149,6 +155,17 @@ func (t typedStates[S, X]) root(tx *stm.Tx) chain.Hash {
 		return chain.Hash{}
 	}
 	return t.spec.Root(t.node.Selection(tx).State)
+}
+
+func (t typedStates[S, X]) upcoming(tx *stm.Tx) ledger.Epoch {
+	if t.staked == nil {
+		return t.node.Epoch(tx)
+	}
+	selection := t.node.Selection(tx)
+	return epochAfterNext(selection.Tip().Point.Slot, func(slot chain.Slot) ledger.Epoch {
+		e, _ := t.staked.EpochAt(selection.State, slot)
+		return e
+	})
 }
 
 // account reads outside the transaction, because a state may be on disk.

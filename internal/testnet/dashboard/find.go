@@ -13,6 +13,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/roster"
 )
 
 const (
@@ -51,7 +52,7 @@ func (d *Dashboard) find(r *http.Request) (found, error) {
 			return found{}, err
 		}
 		for _, n := range worthAsking(nodes, r.FormValue("node"), kind) {
-			switch raw, err := ask[json.RawMessage](ctx, n.Node, path); {
+			switch raw, err := lookUp(ctx, n.Node, path); {
 			case err == nil:
 				text, err := json.MarshalIndent(raw, "", "  ")
 				return found{kind, n.Name, string(text)}, err
@@ -105,8 +106,24 @@ func worthAsking(nodes []nodeState, preferred, kind string) (out []nodeState) {
 	return out
 }
 
+// lookUp returns a node's answer as it is, except that it adds their states to the validators.
+func lookUp(ctx context.Context, n Node, path string) (json.RawMessage, error) {
+	if path != "/validators" {
+		return ask[json.RawMessage](ctx, n, path)
+	}
+	all, err := askWith(ctx, n, roster.Read)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(all)
+}
+
 // ask gets one route of a node.
-func ask[T any](ctx context.Context, n Node, path string) (body T, _ error) {
+func ask[T any](ctx context.Context, n Node, path string) (T, error) {
+	return askWith(ctx, n, func(ctx context.Context, c *api.Client) (T, error) { return api.Get[T](ctx, c, path) })
+}
+
+func askWith[T any](ctx context.Context, n Node, read func(context.Context, *api.Client) (T, error)) (body T, _ error) {
 	client, err := connect(n)
 	if err != nil {
 		return body, err
@@ -114,7 +131,7 @@ func ask[T any](ctx context.Context, n Node, path string) (body T, _ error) {
 	defer client.Close()
 	ctx, cancel := env.WithTimeout(ctx, lookUpTimeout)
 	defer cancel()
-	return api.Get[T](ctx, client, path)
+	return read(ctx, client)
 }
 
 func connect(n Node) (*api.Client, error) {

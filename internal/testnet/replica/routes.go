@@ -84,8 +84,8 @@ func chainRoutes(n *app.Node) []api.Route {
 		api.JSON("GET /ledger", "The genesis hash, and the schemas of the ledger's actions and tables", func(r *http.Request) (app.Ledger, error) {
 			return n.Ledger(r.Context())
 		}),
-		api.JSON("GET /validators", "Validators and their weights", func(r *http.Request) (api.Validators, error) {
-			return stm.Query(r.Context(), n.Validators)
+		api.JSON("GET /validators", "Validators and their weights", func(r *http.Request) (api.Seats, error) {
+			return stm.Query(r.Context(), n.Seats)
 		}),
 		atHeight("GET /proof/{address}", "A proof of an account", "address", n.Prove),
 		atHeight("GET /query/{key...}", "A value of the ledger", "key", n.QueryAt),

@@ -12,11 +12,13 @@ export const nameOf = (address, network) => network.accounts?.find((a) => a.addr
 export const shownAddress = (address, { ledger }) => (ledger.checksum_addresses && /^[0-9a-f]{64}$/.test(address) ? toChecksumAddress(address) : address);
 
 /** @param {string} address @param {World} world */
-export function accountLink(address, world) {
+export function shortAddress(address, world) {
   const shown = shownAddress(address, world);
-  const short = shown.length > 16 ? `${shown.slice(0, shown === address ? 8 : 12)}…${shown.slice(-4)}` : shown;
-  return link("account", address, nameOf(address, world.network) ?? code(short));
+  return shown.length > 16 ? `${shown.slice(0, shown === address ? 8 : 12)}…${shown.slice(-4)}` : shown;
 }
+
+/** @param {string} address @param {World} world */
+export const accountLink = (address, world) => link("account", address, nameOf(address, world.network) ?? code(shortAddress(address, world)));
 
 /** @param {Visit} visit @returns {Promise<Page>} */
 export async function accountPage(visit) {

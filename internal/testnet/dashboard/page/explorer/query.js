@@ -1,8 +1,8 @@
-/** @import { Content, Page, Visit, World } from "../lib/types.js" */
+/** @import { Page, Visit } from "../lib/types.js" */
+/** @import { Entry } from "./entries.js" */
 import { find, parseExact } from "../lib/api.js";
-import { html } from "../lib/dom.js";
-import { card, facts, heading, link, note, pager, table } from "../lib/widgets.js";
-import { accountLink, nameOf, shownAddress } from "./accounts.js";
+import { card, facts, heading, link, note, pager } from "../lib/widgets.js";
+import { entryTable, structured } from "./entries.js";
 
 /** A ledger may answer with JSON or with any other text. @param {string} text */
 function decode(text) {
@@ -11,14 +11,6 @@ function decode(text) {
   } catch {
     return text;
   }
-}
-
-/** Shows any JSON value as nested lists. @param {unknown} value @param {World} world @returns {Content} */
-function structured(value, world, depth = 0) {
-  if (typeof value === "string" && value !== "") return nameOf(value, world.network) ? accountLink(value, world) : value;
-  if (typeof value !== "object" || value === null || Object.keys(value).length === 0 || depth > 4) return JSON.stringify(value);
-  if (Array.isArray(value)) return html("ol", {}, ...value.map((item) => html("li", {}, structured(item, world, depth + 1))));
-  return facts(Object.fromEntries(Object.entries(value).map(([name, item]) => [name, structured(item, world, depth + 1)])));
 }
 
 /** Shows a page of a table, an entry, or any other answer of the ledger. @param {Visit} visit @returns {Promise<Page>} */
@@ -30,12 +22,8 @@ export async function queryPage(visit) {
     const back = inTable && id !== name && link("query", name, `Table ${name}`);
     return { content: [card(heading(id, back), facts({ Value: structured(value, visit) }), source)], live: true };
   }
-  /** @type {{entries: {key: string, query?: string, value: unknown}[], next?: string}} */
+  /** @type {{entries: Entry[], next?: string}} */
   const { entries, next } = value;
-  const keyType = ledger.table_types?.find((type) => type.name === name)?.key ?? "";
-  /** @param {string} key */
-  const label = (key) => (ledger.types?.[keyType]?.kind === "address" ? shownAddress(key, visit) : key || '""');
-  const rows = entries.map((e) => ({ Key: link("query", e.query ?? `${name}/${e.key}`, label(e.key)), Value: structured(e.value, visit) }));
   const links = pager(id !== name && link("query", name, "← First"), next && link("query", next, "More →"));
-  return { content: [card(heading(`Table ${name}`, links), rows.length > 0 ? table(rows) : note("There are no entries."), source)], live: true };
+  return { content: [card(heading(`Table ${name}`, links), entries.length > 0 ? entryTable(name, entries, visit) : note("There are no entries."), source)], live: true };
 }

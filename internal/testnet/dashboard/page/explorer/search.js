@@ -1,5 +1,5 @@
 /** @import { Page, Visit } from "../lib/types.js" */
-import { get, parseExact } from "../lib/api.js";
+import { find, get, ifAbsent, parseExact } from "../lib/api.js";
 import { bestNode } from "../lib/state.js";
 import { address } from "../lib/widgets.js";
 import { toHexAddress } from "../synod.js";
@@ -11,6 +11,13 @@ export async function searchPage({ id, state, ledger, signal }) {
   const { status, consensus } = bestNode(state);
   if (consensus.members?.some((m) => m.name === id)) return { content: [], redirect: address("validators", id) };
   if (id === String(status.height + 1)) return { content: [], redirect: address("block", id) };
-  const { kind, text } = await get("find", { q: id }, signal), found = parseExact(text);
-  return { content: [], redirect: address(kind, found.hash ?? found.address ?? found.key) };
+  try {
+    const { kind, text } = await get("find", { q: id }, signal), found = parseExact(text);
+    return { content: [], redirect: address(kind, found.hash ?? found.address ?? found.key) };
+  } catch (error) {
+    ifAbsent(error);
+    const { value: { validators } } = await find("validators", "", { signal }); // one without a seat is no member
+    if (validators?.some((v) => v.name === id)) return { content: [], redirect: address("validators", id) };
+    throw error;
+  }
 }

@@ -1,33 +1,54 @@
-/** @import { Page, Visit } from "../lib/types.js" */
+/** @import { Page, Roster, State, Visit } from "../lib/types.js" */
 import { find, Refusal } from "../lib/api.js";
 import { html } from "../lib/dom.js";
-import { grouped } from "../lib/format.js";
-import { healthOf } from "../lib/state.js";
+import { grouped, utc } from "../lib/format.js";
+import { bestNode, healthOf } from "../lib/state.js";
 import { badge, card, code, facts, heading, link, note, table } from "../lib/widgets.js";
 import { accountLink } from "./accounts.js";
-import { attendance, spareWeight } from "./participation.js";
 import { blockShares, fractions } from "./shares.js";
 
+const tones = { active: "good", absent: "bad", unknown: "quiet", leaving: "warn", joining: "selected", jailed: "bad", waiting: "quiet" };
+
 /** @param {number} part @param {number} whole */
-const share = (part, whole) => whole > 0 && html("span", {}, html("meter", { value: part / whole, "aria-hidden": "true" }), `${((100 * part) / whole).toFixed(1)}%`);
+const percent = (part, whole) => `${((100 * part) / whole).toFixed(1)}%`;
+
+/** @param {number} part @param {number} whole */
+const share = (part, whole) => whole > 0 && html("span", { class: "figure" }, html("meter", { value: part / whole, "aria-hidden": "true" }), percent(part, whole));
+
+/** Prefers a node that knows who takes part, which a full node of a log does not. @param {State} state */
+const observer = (state) => state.nodes.find((n) => !n.silent && n.chain === 0 && !n.status.stall && n.consensus.spare_weight !== undefined) ?? bestNode(state);
+
+/** @param {Roster} roster */
+function spareWeight({ spare, voting, alarm }) {
+  const text = spare === undefined ? "unknown" : `${grouped(spare)} of ${grouped(voting)}`;
+  return html("p", { id: "spare" }, `Weight that may still fail: ${text}. `, alarm && html("strong", { class: "bad" }, alarm));
+}
 
 /** Lists the validators, or shows the one that the address names. @param {Visit} visit @returns {Promise<Page>} */
 export async function validatorsPage(visit) {
-  const { id, state } = visit;
-  const [{ value: { epoch, validators } }, shares] = await Promise.all([find("validators", "", visit), blockShares(visit)]);
-  const total = validators.reduce((sum, v) => sum + Number(v.weight), 0);
-  validators.sort((a, b) => Number(b.weight) - Number(a.weight) || a.name.localeCompare(b.name, "en", { numeric: true }));
-  const counts = validators.map((v) => shares.of(v.name)), parts = fractions(counts);
-  const rows = validators.map(({ name, key, address, weight }, i) => {
-    const node = state.nodes.find((n) => n.consensus.self === name), made = counts[i], part = parts[i];
+  const { id, state, signal } = visit;
+  const [{ node: source, value: roster }, shares] = await Promise.all([
+    find("validators", "", { node: visit.node || observer(state).name, signal }), blockShares(visit),
+  ]);
+  const validators = roster.validators ?? [];
+  const counts = validators.map((v) => (v.weight ? shares.of(v.name) : undefined)), parts = fractions(counts);
+  const rows = validators.map((v, i) => {
+    const node = state.nodes.find((n) => n.consensus.self === v.name), seated = Boolean(v.weight), part = parts[i];
     return {
-      Validator: link("validators", name), State: node && badge(...healthOf(node)), ...attendance(state, key),
-      Account: accountLink(address, visit), Stake: grouped(weight),
-      "Share of stake": share(Number(weight), total), "Share of blocks": part !== undefined && share(part, 1), Made: made ? made.join(" of ") : "unknown",
+      Validator: link("validators", v.key, v.name), State: badge(v.state, tones[v.state]),
+      Weight: seated && html("span", { class: "figure" }, grouped(v.weight)), "Share of weight": seated && share(Number(v.weight), Number(roster.weight)),
+      "Share of blocks": part !== undefined && share(part, 1), Made: seated && (counts[i]?.join(" of ") ?? "unknown"),
+      "Last seen": utc(v.last_seen), "Missed turns": v.missed_turns !== undefined && grouped(v.missed_turns),
+      Node: node && badge(...healthOf(node)), Account: accountLink(v.address, visit), Remark: v.remark,
     };
   });
-  if (!id) return { content: [card(heading("Validators", note(`Epoch ${epoch}`)), table(rows), spareWeight(state), note(shares.source))], live: true };
-  const i = validators.findIndex((v) => v.name === id);
-  if (i < 0) throw new Refusal(`${id} is not a validator of epoch ${epoch}`, 404);
-  return { content: [card(heading(`Validator ${id}`), facts({ ...rows[i], Validator: null, Key: code(validators[i].key) }), note(shares.source))], live: true };
+  const notes = [...roster.notes, `States are as ${source} sees them. ${shares.source}`].map((text) => note(text));
+  if (!id) {
+    const list = html("div", { class: "validators scroll" }, table(rows));
+    return { content: [card(heading(roster.summary.replace(/\.$/, "")), spareWeight(roster), list, ...notes)], live: true };
+  }
+  const i = validators.findIndex((v) => v.key === id || v.name === id);
+  if (i < 0) throw new Refusal(`${id} is not a validator of epoch ${roster.epoch}`, 404);
+  const { name, key } = validators[i];
+  return { content: [card(heading(`Validator ${name}`), facts({ ...rows[i], Validator: null, Key: code(key) }), ...notes)], live: true };
 }

@@ -40,8 +40,7 @@
  * @typedef {{name: string, peer_id: string, genesis: string, height: number, tip: string, peers: number, forged: number,
  *   mempool: {count: number}, consensus?: string, final?: number, oldest?: number, stall?: string}} Status
  * @typedef {{round: number, leader: string, quorum: number, self?: string, start_height: number,
- *   members: ?{name: string, votes: string[]}[], participation?: Attendance[], spare_weight?: number | string}} Consensus
- * @typedef {{key: string, presence: "active" | "absent" | "unknown", last_seen?: string, missed_turns?: number}} Attendance
+ *   members: ?{name: string, votes: string[]}[], spare_weight?: number | string}} Consensus
  * @typedef {{round: number, member: string, leader: boolean, height: number, parents: number[]}} Vertex
  * @typedef {{node: string, members: string[], vertices: Vertex[]}} DAG
  */
@@ -53,7 +52,10 @@
  * @typedef {{failure?: string, reason?: string, events?: {kind: string, values?: string[]}[]}} Receipt
  * @typedef {{hash: string, stage: string, block?: {height: number, hash: string}, reason?: string, receipt?: Receipt,
  *   final?: boolean, retrying?: boolean, searched_from?: number}} TxStatus
- * @typedef {{name: string, key: string, address: string, weight: number | string}} Validator
+ * @typedef {{name: string, key: string, address: string, weight: number | string, remark?: string, last_seen?: string, missed_turns?: number,
+ *   state: "active" | "absent" | "unknown" | "leaving" | "joining" | "jailed" | "waiting"}} Validator
+ * @typedef {{epoch: number, summary: string, weight: number | string, spare?: number | string, voting: number | string, alarm?: string,
+ *   validators: ?Validator[], notes: string[]}} Roster
  */
 
 /**
@@ -64,7 +66,7 @@
  * @property {TxStatus} tx
  * @property {{address: string, balance: number | string, next_nonce: number | string}} account
  * @property {{key: string, value: string, height: number}} query
- * @property {{epoch: number, hash: string, validators: Validator[]}} validators
+ * @property {Roster} validators
  * @property {Ledger} ledger
  */
 

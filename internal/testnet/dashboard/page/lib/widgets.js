@@ -32,10 +32,13 @@ const present = (content) => Boolean(content) || content === 0;
 export const facts = (values) => html("dl", { class: "facts" },
   ...Object.entries(values).flatMap(([name, value]) => (present(value) ? [html("dt", {}, name), html("dd", {}, value)] : [])));
 
+/** Makes a table from the names of its columns and the cells of its rows. @param {string[]} columns @param {Content[][]} rows */
+export const grid = (columns, rows) => html("table", {},
+  html("thead", {}, html("tr", {}, ...columns.map((name) => html("th", { scope: "col", "data-label": name }, name)))),
+  html("tbody", {}, ...rows.map((row) => html("tr", {}, ...columns.map((name, i) => html("td", { "data-label": name }, row[i]))))));
+
 /** Makes a table of rows with the same keys, without the columns that are empty throughout. @param {Record<string, Content>[]} rows */
 export function table(rows) {
   const columns = Object.keys(rows[0] ?? {}).filter((name) => rows.some((row) => present(row[name])));
-  return html("table", {},
-    html("thead", {}, html("tr", {}, ...columns.map((name) => html("th", { scope: "col", "data-label": name }, name)))),
-    html("tbody", {}, ...rows.map((row) => html("tr", {}, ...columns.map((name) => html("td", { "data-label": name }, row[name]))))));
+  return grid(columns, rows.map((row) => columns.map((name) => row[name])));
 }

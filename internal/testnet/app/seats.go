@@ -1,0 +1,35 @@
+package app
+
+import (
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/stm"
+)
+
+// lookAheadMax is the number of slots after which a ledger is taken to have no further epoch.
+const lookAheadMax = 1 << 32
+
+// Seats returns the validators at the tip, those that will follow them, and those of the genesis that have left.
+func (n *Node) Seats(tx *stm.Tx) api.Seats {
+	current := n.Core.Epoch(tx)
+	var former []ledger.Validator
+	for _, v := range ledger.GenesisEpoch(n.cfg.Genesis).Validators {
+		if current.WeightOf(v.Key) == 0 {
+			former = append(former, ledger.Validator{Key: v.Key})
+		}
+	}
+	return api.Seats{Validators: n.Validators(tx), Upcoming: n.named(n.states.upcoming(tx).Validators), Former: n.named(former)}
+}
+
+// epochAfterNext returns an epoch in which the changes up to a slot are in effect. The next one may
+// have been settled before them. Only the ledger knows the length of an epoch, and its work may grow
+// with the distance, so the distance doubles until it is enough.
+func epochAfterNext(tip chain.Slot, epochAt func(chain.Slot) ledger.Epoch) ledger.Epoch {
+	current := epochAt(tip)
+	later := current
+	for ahead := chain.Slot(1); ahead <= lookAheadMax && later.Number < current.Number+2; ahead *= 2 {
+		later = epochAt(tip + ahead)
+	}
+	return later
+}
