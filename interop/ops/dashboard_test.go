@@ -120,9 +120,43 @@ func TestBrowserOneNodeShowsAnAbsentValidator(t *testing.T) {
 	p.shows("#verdict.warn", "Validators absent")
 	p.shows("#notices .warn", "node3, with weight 1 of 4; the next failure loses the quorum")
 	p.follow("Validators")
-	p.shows("#page td[data-label=Presence]", `^(active\|){3}absent$`)
-	p.shows("#page p", "may still fail: 0")
+	p.shows("#page td[data-label=State]", `^(active\|){3}absent$`)
+	p.shows("#page p", "may still fail: 0 of 4. The next failure")
 	p.screenshot("absent")
+}
+
+func TestBrowserRetiredValidatorStaysListed(t *testing.T) {
+	if !netns.Enter(t) {
+		return
+	}
+	dir := filepath.Join(t.TempDir(), "net")
+	network := start(t, program("synod"), "up", "--data-dir", dir, "--app-version", "1", "--nodes", "4", "--slot", "300ms", "--epoch-slots", "25")
+	p := open(t, network.printed(t, dashboardLine))
+	p.shows("#verdict", "One chain")
+	p.follow("Validators")
+	p.shows("#page td[data-label=State]", `^(active\|?){4}$`)
+	p.shows("#spare", "may still fail: 1 of 4")
+
+	run(t, program("synod"), "tx", "retire", "--home", dir, "--from", "alice", "--validator", "node1", "--wait")
+	p.shows("#page td[data-label=State]", `^active\|leaving\|active\|active$`)
+	p.screenshot("leaving")
+	p.shows("#page td[data-label=State]", `^(active\|){3}jailed$`)
+	p.shows("#page td[data-label=Validator]", `\|node1$`)
+	p.shows("#spare", "The next failure")
+	p.screenshot("jailed")
+	require.Len(t, get[struct{ Validators []any }](t, "http://127.0.0.1:7700/validators").Validators, 3, "programs count the seats")
+	p.search("node1")
+	p.shows("#page", "^Validator node1Statejailed")
+
+	p.follow("Ledger")
+	p.follow("staking.validators")
+	p.shows("#page th", `^Key\|Owner\|Commission\|Bonded Tokens\|Bonded Shares\|.*\|Jailed\|Punished$`)
+	p.shows("#page td[data-label=Jailed]", `^(no\|)*yes(\|no)*$`)
+	p.screenshot("records")
+	p.follow("Ledger")
+	p.follow("staking.delegations")
+	p.shows("#page th", `^Delegator\|Validator\|Bonded\|`)
+	p.screenshot("delegations")
 }
 
 func TestBrowserAttach(t *testing.T) {

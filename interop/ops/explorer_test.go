@@ -46,7 +46,8 @@ func TestBrowserExplorer(t *testing.T) {
 
 	p.follow("Ledger")
 	p.follow("names")
-	p.shows("#page td", "^"+quoted+`\|Owneralice`)
+	p.shows("#page td", "^"+quoted+`\|alice`)
+	p.shows("#page th", `^Key\|Owner`)
 	p.screenshot("table")
 	p.click("#page td a")
 	p.shows("#page", "^names/"+quoted+".*Owneralice")
@@ -55,7 +56,7 @@ func TestBrowserExplorer(t *testing.T) {
 	require.False(t, p.MustHas("img"))
 
 	p.follow("Validators")
-	p.shows(`#page td[data-label="Share of stake"]`, `^(25.0%\|?){4}$`)
+	p.shows(`#page td[data-label="Share of weight"]`, `^(25.0%\|?){4}$`)
 	p.shows("#page td[data-label=Made]", `^([1-9]\d* of \d+\|?){4}$`)
 	p.screenshot("validators")
 	p.follow("Blocks")
@@ -66,6 +67,30 @@ func TestBrowserExplorer(t *testing.T) {
 	const largest = `["18446744073709551615",7,"\"99999999999999999999"]`
 	require.Equal(t, largest, p.MustEval(`async (text) => JSON.stringify((await import("/lib/api.js")).parseExact(text))`,
 		`[18446744073709551615, 7, "\"99999999999999999999"]`).Str())
+}
+
+// Ledgers differ in their types, and in whether they describe them.
+func TestBrowserEntriesAsRows(t *testing.T) {
+	if !netns.Enter(t) {
+		return
+	}
+	p := open(t, attach(t, "7700"))
+	rows := func(ledger, entries string) string {
+		return p.MustEval(`async (ledger, entries) => {
+			const { entryTable } = await import("/explorer/entries.js");
+			const table = entryTable("t", JSON.parse(entries), { ledger: JSON.parse(ledger), network: {} });
+			return [...table.querySelectorAll("tr")].map((row) => [...row.children].map((cell) => cell.textContent).join("|")).join("\n");
+		}`, ledger, entries).Str()
+	}
+	const typed = `{"table_types": [{"name": "t", "key": "K", "value": "V"}], "types": {
+		"n": {"kind": "uint"}, "s": {"kind": "string"}, "m": {"kind": "map", "elem": "n"}, "o": {"kind": "optional", "elem": "K"},
+		"K": {"kind": "struct", "fields": [{"name": "ID", "type": "n"}]},
+		"V": {"kind": "struct", "fields": [{"name": "ID", "type": "s"}, {"name": "Parent", "type": "o"}, {"name": "Tags", "type": "m"}]}}}`
+	require.Equal(t, "ID|ID|Tags|Parent ID\n1|12345|a1|\n2|<b>|{}|18,446,744,073,709,551,615", rows(typed, `[
+		{"key": "{\"ID\":1}", "value": {"ID": "12345", "Parent": null, "Tags": {"a": 1}}},
+		{"key": "{\"ID\":2}", "value": {"ID": "<b>", "Parent": {"ID": "18446744073709551615"}, "Tags": {}}}]`))
+	require.Equal(t, "Key|Value\n0a|0b", rows(typed, `[{"key": "0a", "value": "0b"}]`), "stored bytes")
+	require.Equal(t, "Key|Key|__proto__|Value\n\"\"|0|no|\nb|||7", rows(`{}`, `[{"key": "", "value": {"Key": 0, "__proto__": false}}, {"key": "b", "value": 7}]`))
 }
 
 // requireSlowLookUpIsDropped holds an answer back, ignoring any abort, until a newer page is shown.
