@@ -152,6 +152,7 @@ func TestBrowserRetiredValidatorStaysListed(t *testing.T) {
 	p.follow("staking.validators")
 	p.shows("#page th", `^Key\|Owner\|Commission\|Bonded Tokens\|Bonded Shares\|.*\|Jailed\|Punished$`)
 	p.shows("#page td[data-label=Jailed]", `^(no\|)*yes(\|no)*$`)
+	p.shows("#page td[data-label=Key]", `^(node\d\|?){4}$`)
 	p.screenshot("records")
 	p.follow("Ledger")
 	p.follow("staking.delegations")

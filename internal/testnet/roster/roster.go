@@ -78,6 +78,7 @@ func Read(ctx context.Context, c *api.Client) (Roster, error) {
 	r.addOthers(seats, records)
 	r.setSpare(consensus)
 	r.summarize()
+	r.limitWaiting()
 	return r, nil
 }
 
@@ -130,7 +131,7 @@ func stillSeated(p health.Presence) string {
 	return "; keep its node running"
 }
 
-// addOthers lists those without a seat: the joining, the jailed, and the waiting with the most stake.
+// addOthers lists those without a seat: the joining, the jailed and the waiting.
 func (r *Roster) addOthers(seats api.Seats, records map[string]record) {
 	listed, former := byKey(seats.Validators.Validators), byKey(seats.Former)
 	for _, v := range seats.Upcoming {
@@ -151,7 +152,7 @@ func (r *Roster) addOthers(seats api.Seats, records map[string]record) {
 		case rec.Punished:
 			jailed = append(jailed, Validator{Validator: v, State: Jailed, Remark: "slashed, and cannot return"})
 		case rec.Jailed:
-			jailed = append(jailed, Validator{Validator: v, State: Jailed, Remark: "or retired; its owner can unjail it"})
+			jailed = append(jailed, Validator{Validator: v, State: Jailed, Remark: "jailed or retired until its owner sends unjail"})
 		case rec.Bonded.Tokens > 0:
 			waiting = append(waiting, Validator{Validator: v, State: Waiting, Remark: "has stake, but is not elected"})
 		}
@@ -161,11 +162,16 @@ func (r *Roster) addOthers(seats api.Seats, records map[string]record) {
 	}
 	slices.SortFunc(jailed, byStake)
 	slices.SortFunc(waiting, byStake)
-	if len(waiting) > waitingMax {
-		r.note("Of %d waiting validators, these %d have the most stake. The table %s has all.", len(waiting), waitingMax, recordTable)
-		waiting = waiting[:waitingMax]
-	}
 	r.Validators = slices.Concat(r.Validators, jailed, waiting)
+}
+
+// limitWaiting shortens the end of the list.
+func (r *Roster) limitWaiting() {
+	first := slices.IndexFunc(r.Validators, func(v Validator) bool { return v.State == Waiting })
+	if first >= 0 && len(r.Validators) > first+waitingMax {
+		r.Validators = r.Validators[:first+waitingMax]
+		r.note("Only the %d waiting validators with the most stake are listed. The table %s has all.", waitingMax, recordTable)
+	}
 }
 
 func (r *Roster) setSpare(c api.Consensus) {
@@ -189,14 +195,13 @@ func canSpareOne(participation []health.Validator, spare uint64) bool {
 	})
 }
 
-// summarize counts all but the waiting, of whom the list may have only some.
 func (r *Roster) summarize() {
 	counts := map[State]int{}
 	for _, v := range r.Validators {
 		counts[v.State]++
 	}
 	var parts []string
-	for _, state := range []State{Active, Absent, Unknown, Leaving, Joining, Jailed} {
+	for _, state := range []State{Active, Absent, Unknown, Leaving, Joining, Jailed, Waiting} {
 		if counts[state] > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", counts[state], state))
 		}

@@ -121,11 +121,11 @@ func TestStates(t *testing.T) {
 		"node5 leaving 10 not elected again; keep its node running",
 		"node6 active 10 jailed or retired, but keeps its seat",
 		"node7 joining 0 elected; its node must run",
-		"node8 jailed 0 or retired; its owner can unjail it",
+		"node8 jailed 0 jailed or retired until its owner sends unjail",
 		"00000009 jailed 0 slashed, and cannot return",
 		"0000000a waiting 0 has stake, but is not elected",
 	}, linesOf(r))
-	require.Equal(t, "Validators in epoch 3: 2 active, 1 absent, 1 unknown, 3 leaving, 1 joining, 2 jailed.", r.Summary)
+	require.Equal(t, "Validators in epoch 3: 2 active, 1 absent, 1 unknown, 3 leaving, 1 joining, 2 jailed, 1 waiting.", r.Summary)
 	require.Empty(t, r.Notes)
 }
 
@@ -158,7 +158,7 @@ func TestOlderReleaseOrPublicPort(t *testing.T) {
 
 	n.records = []string{bonded, jailed, jailed}
 	require.Equal(t, []string{
-		"node0 unknown 10", "node1 leaving 10 jailed or retired; keep its node running", "00000002 jailed 0 or retired; its owner can unjail it",
+		"node0 unknown 10", "node1 leaving 10 jailed or retired; keep its node running", "00000002 jailed 0 jailed or retired until its owner sends unjail",
 	}, linesOf(n.read(t)))
 }
 
@@ -171,7 +171,8 @@ func TestJailedValidatorAmongManyCandidates(t *testing.T) {
 	r := n.read(t)
 	require.Len(t, r.Validators, 1+waitingMax)
 	require.Equal(t, []string{keyOf(2000), keyOf(1999)}, []string{r.Validators[0].Key, r.Validators[1].Key})
-	require.Contains(t, r.Notes[0], "Of 2000 waiting validators")
+	require.Contains(t, r.Summary, "1 jailed, 2000 waiting")
+	require.Contains(t, r.Notes[0], "Only the 10 waiting")
 }
 
 func TestUnusableRecordsLeaveTheSeats(t *testing.T) {

@@ -4,7 +4,7 @@
 import { parseExact } from "../lib/api.js";
 import { html } from "../lib/dom.js";
 import { grouped } from "../lib/format.js";
-import { code, facts, grid, link } from "../lib/widgets.js";
+import { code, facts, figure, grid, link } from "../lib/widgets.js";
 import { accountLink, nameOf, shortAddress } from "./accounts.js";
 
 /** @typedef {{key: string, query?: string, value: unknown}} Entry */
@@ -50,7 +50,7 @@ function shown(cell, world) {
   if (isAddress(cell)) return accountLink(String(value), world);
   if (typeof value === "boolean") return value ? "yes" : "no";
   const isInteger = ["uint", "int", "bigint"].includes(kind ?? "") && /^-?\d+$/.test(String(value));
-  return isInteger ? html("span", { class: "figure" }, grouped(String(value))) : structured(value, world, 1);
+  return isInteger ? figure(grouped(String(value))) : structured(value, world, 1);
 }
 
 /** The text of a key that is a struct is JSON. @param {string} key @param {string | undefined} typeName @param {World} world */
@@ -65,7 +65,9 @@ function keyCells(key, typeName, world) {
 /** Returns the text of a link to an entry. @param {Cell} cell @param {World} world */
 function keyLabel(cell, world) {
   const text = typeof cell.value === "string" ? cell.value : JSON.stringify(cell.value);
-  return isAddress(cell) ? nameOf(text, world.network) ?? code(shortAddress(text, world)) : text || '""';
+  if (!isAddress(cell)) return text || '""';
+  const node = world.network.payees?.find((payee) => payee.address === text);
+  return nameOf(text, world.network) ?? node?.name ?? code(shortAddress(text, world));
 }
 
 /** @param {Map<string, Cell>[]} rows */

@@ -3,17 +3,14 @@ import { find, Refusal } from "../lib/api.js";
 import { html } from "../lib/dom.js";
 import { grouped, utc } from "../lib/format.js";
 import { bestNode, healthOf } from "../lib/state.js";
-import { badge, card, code, facts, heading, link, note, table } from "../lib/widgets.js";
+import { badge, card, code, facts, figure, heading, link, note, table } from "../lib/widgets.js";
 import { accountLink } from "./accounts.js";
 import { blockShares, fractions } from "./shares.js";
 
 const tones = { active: "good", absent: "bad", unknown: "quiet", leaving: "warn", joining: "selected", jailed: "bad", waiting: "quiet" };
 
 /** @param {number} part @param {number} whole */
-const percent = (part, whole) => `${((100 * part) / whole).toFixed(1)}%`;
-
-/** @param {number} part @param {number} whole */
-const share = (part, whole) => whole > 0 && html("span", { class: "figure" }, html("meter", { value: part / whole, "aria-hidden": "true" }), percent(part, whole));
+const share = (part, whole) => whole > 0 && figure(html("meter", { value: part / whole, "aria-hidden": "true" }), `${((100 * part) / whole).toFixed(1)}%`);
 
 /** Prefers a node that knows who takes part, which a full node of a log does not. @param {State} state */
 const observer = (state) => state.nodes.find((n) => !n.silent && n.chain === 0 && !n.status.stall && n.consensus.spare_weight !== undefined) ?? bestNode(state);
@@ -36,9 +33,9 @@ export async function validatorsPage(visit) {
     const node = state.nodes.find((n) => n.consensus.self === v.name), seated = Boolean(v.weight), part = parts[i];
     return {
       Validator: link("validators", v.key, v.name), State: badge(v.state, tones[v.state]),
-      Weight: seated && html("span", { class: "figure" }, grouped(v.weight)), "Share of weight": seated && share(Number(v.weight), Number(roster.weight)),
-      "Share of blocks": part !== undefined && share(part, 1), Made: seated && (counts[i]?.join(" of ") ?? "unknown"),
-      "Last seen": utc(v.last_seen), "Missed turns": v.missed_turns !== undefined && grouped(v.missed_turns),
+      Weight: seated && figure(grouped(v.weight)), "Share of weight": seated && share(Number(v.weight), Number(roster.weight)),
+      "Share of blocks": part !== undefined && share(part, 1), Made: seated && figure(counts[i]?.join(" of ") ?? "unknown"),
+      "Last seen": (id || v.state !== "active") && utc(v.last_seen), "Missed turns": v.missed_turns !== undefined && grouped(v.missed_turns),
       Node: node && badge(...healthOf(node)), Account: accountLink(v.address, visit), Remark: v.remark,
     };
   });

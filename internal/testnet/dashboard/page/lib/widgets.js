@@ -10,6 +10,9 @@ export const link = (page, id, label = id, params) => html("a", { href: address(
 /** @param {Content} text */
 export const code = (text) => html("code", {}, text);
 
+/** Keeps its content on one line. @param {Content[]} content */
+export const figure = (...content) => html("span", { class: "figure" }, ...content);
+
 /** @param {string} text @param {string} tone */
 export const badge = (text, tone) => html("span", { class: `badge ${tone}` }, text);
 
