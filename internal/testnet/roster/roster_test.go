@@ -13,7 +13,10 @@ import (
 
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/registry/registrytest"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 // fakeNode answers as a node does. A nil route is not found.
 type fakeNode struct {
