@@ -27,6 +27,7 @@ func Spec() spec.Ledger[coin.State, coin.Transfer] {
 		}},
 		Genesis: genesis, Open: open, Root: coin.State.Root, Account: account, Query: stake, Wallet: wallet(),
 		Prove: prove, Verify: verify, TryGenesis: tryGenesis,
+		ReplaceQueryAddresses: func(address string, replace spec.AddressReplacer) (string, error) { return replace(address) },
 	}
 }
 

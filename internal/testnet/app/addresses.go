@@ -102,10 +102,10 @@ func (a *App) Unspendable(action spec.Action, given spec.Args) (found []string) 
 
 // hexQuery returns a query with its addresses in the form that the ledger reads.
 func (a *App) hexQuery(key string) (string, error) {
-	if a.replaceInQuery == nil {
+	if a.codec == nil || a.ReplaceInQuery == nil {
 		return key, nil
 	}
-	key, err := a.replaceInQuery(key, a.hexAddress)
+	key, err := a.ReplaceInQuery(key, a.hexAddress)
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", spec.ErrQuery, err)
 	}

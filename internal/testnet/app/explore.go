@@ -44,7 +44,7 @@ func (n *Node) Ledger(ctx context.Context) (Ledger, error) {
 	if schema != nil {
 		actions = a.ActionsOf(schema.Version)
 	}
-	l := api.Ledger{Name: a.Name, Tables: append([]string{}, a.tables...), Addresses: map[string][]string{}, Genesis: n.identity.Genesis}
+	l := api.Ledger{Name: a.Name, Tables: append([]string{}, a.Tables...), Addresses: map[string][]string{}, Genesis: n.identity.Genesis}
 	l.ChecksumAddresses = a.codec != nil
 	for _, action := range actions {
 		for _, f := range action.Fields {

@@ -104,9 +104,6 @@ func TestBothFormsOfAnAddressSignAlike(t *testing.T) {
 		u.fails(signOffline+fmt.Sprintf("--to bob --others [%q]", wrong), why)
 	}
 	u.fails("keys show --home DIR/net "+u.mistyped()[20], "fails its checksum")
-
-	k := keyLine{Name: "bob", Address: u.hex, Checksummed: u.checksummed, onTerminal: true}
-	require.Equal(t, "bob "+u.checksummed+" hex "+u.hex, k.String())
 }
 
 func TestNodeTakesBothFormsOfAnAddress(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/store/pebble"
@@ -27,8 +28,13 @@ The journal of named payments, payment-journal/, is left out, since an old copy 
 // checkpointFile is the name of the checkpoint in a node's backup.
 const checkpointFile = "checkpoint"
 
+type backupOptions struct {
+	storeOptions
+	rows *[][]string // for each saved node, if a person reads the output
+}
+
 func (p *program) newBackup() *cobra.Command {
-	o := storeOptions{program: p}
+	o := backupOptions{storeOptions: storeOptions{program: p}}
 	cmd := &cobra.Command{Use: "backup --out DIR", Short: "Save keys, configuration and chains", Long: backupHelp, Args: noArguments}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return o.backup(cmd.Context()) }
 	f := cmd.Flags()
@@ -41,7 +47,7 @@ func (p *program) newBackup() *cobra.Command {
 }
 
 // backup gives the directory its name only when it is complete.
-func (o storeOptions) backup(ctx context.Context) error {
+func (o backupOptions) backup(ctx context.Context) error {
 	out := filepath.Clean(o.file)
 	if _, err := os.Lstat(out); err == nil {
 		return fmt.Errorf("--out: %s exists already", out)
@@ -54,6 +60,9 @@ func (o storeOptions) backup(ctx context.Context) error {
 		return fmt.Errorf("--out: %w", err)
 	}
 	defer os.RemoveAll(partial)
+	if display.ForPeople(o.stdout) {
+		o.rows = new([][]string)
+	}
 	save := o.backupNetwork
 	if home.IsNode(o.home) {
 		save = o.backupNode
@@ -67,11 +76,22 @@ func (o storeOptions) backup(ctx context.Context) error {
 	if !home.IsNode(o.home) {
 		o.warnOfJournal()
 	}
+	o.progress.End()
+	if o.rows != nil {
+		var page display.Page
+		page.Line("The backup is complete. It holds private keys.")
+		page.Whole("Location", out)
+		if len(*o.rows) > 0 { // a signer's directory has no node
+			page.Blank()
+			page.Table([]string{"Node", "Saved", "Last block", "Time", "Size"}, *o.rows)
+		}
+		return page.Print(o.stdout)
+	}
 	_, err = fmt.Fprintf(o.stdout, "%s is complete. It holds private keys.\n", out)
 	return err
 }
 
-func (o storeOptions) backupNetwork(ctx context.Context, to string) error {
+func (o backupOptions) backupNetwork(ctx context.Context, to string) error {
 	if o.node != "" || o.data != "" {
 		return fmt.Errorf("--node and --data-dir are for one node, but %s is a network's directory", o.home)
 	}
@@ -87,7 +107,7 @@ func (o storeOptions) backupNetwork(ctx context.Context, to string) error {
 	return nil
 }
 
-func (o storeOptions) backupNode(ctx context.Context, to string) error {
+func (o backupOptions) backupNode(ctx context.Context, to string) error {
 	given := o.data
 	o.data = cmp.Or(o.data, folder.DataElsewhere(o.home))
 	n, err := folder.Load(o.app, o.home, o.data, home.NodeConfig{})
@@ -97,6 +117,8 @@ func (o storeOptions) backupNode(ctx context.Context, to string) error {
 	if _, err := os.Stat(n.Data); err != nil {
 		return fmt.Errorf("--data-dir: %w", err)
 	}
+	o.work = "Saving " + n.Config.Name
+	o.step(ctx, 0)
 	if err := home.CopyNode(to, n); err != nil {
 		return err
 	}
@@ -127,7 +149,23 @@ func (o storeOptions) backupNode(ctx context.Context, to string) error {
 		return err
 	}
 	o.warnIfNotRestorable(n)
-	return show(o.stdout, storeLine{n.Config.Name, sum, o.last}, false)
+	var height, when string
+	if o.last != nil {
+		height, when = fmt.Sprint(o.last.Height), display.Time(o.last.Time)
+	}
+	line := storeLine{Result: n.Config.Name, Summary: sum, LastBlock: o.last}
+	return o.report(line.String(), n.Config.Name, "keys and store", height, when, display.Bytes(sum.Bytes))
+}
+
+// report prints a node's line at once, or keeps its row until the outcome is known.
+func (o backupOptions) report(line string, row ...string) error {
+	if o.rows != nil {
+		*o.rows = append(*o.rows, row)
+		return nil
+	}
+	o.progress.End() // the line may reach the same terminal through a pipe
+	_, err := fmt.Fprintln(o.stdout, line)
+	return err
 }
 
 // lockIfStopped locks a node's data directory, or returns folder.ErrInUse if the node runs.
@@ -158,15 +196,15 @@ func (o storeOptions) warnIfNotRestorable(n home.Node) {
 }
 
 // keysOnly reports a node without a store. given is the --data-dir, which may be the mistake.
-func (o storeOptions) keysOnly(n home.Node, given string) error {
+func (o backupOptions) keysOnly(n home.Node, given string) error {
 	if folder.HasRun(n.Dir) || folder.HasRun(n.Data) {
 		if given != "" {
 			return fmt.Errorf("--data-dir %s holds no store, but %s has run before", given, n.Config.Name)
 		}
 		o.warn("%s has run before, but its store is not in %s: it is lost, or --data-dir is missing", n.Config.Name, n.Store())
 	}
-	_, err := fmt.Fprintf(o.stdout, "%s: keys only, since %s is empty\n", n.Config.Name, n.Store())
-	return err
+	line := fmt.Sprintf("%s: keys only, since %s is empty", n.Config.Name, n.Store())
+	return o.report(line, n.Config.Name, "keys only, since its store is empty", "", "", "")
 }
 
 func sameNode(ctx context.Context, c *api.Client, n home.Node) error {

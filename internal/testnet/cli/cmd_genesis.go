@@ -133,7 +133,7 @@ func (p *program) newGenesisInstall() *cobra.Command {
 			if err := cmp.Or(p.checkAssembled(cmd.Context(), g, c), p.checkSigner(g, c)); err != nil {
 				return err
 			}
-			return folder.Launch{App: p.app, Warn: p.warn}.Try(cmd.Context(), g, filepath.Join(*from, home.StateFile))
+			return p.launch(nil, folder.GenesisData{Step: genesisStep(p, cmd)}).Try(cmd.Context(), g, filepath.Join(*from, home.StateFile))
 		})
 		if err == nil {
 			_, err = fmt.Fprintf(p.stdout, "%sThis is %s. Compare the first line with the other operators, then start it with\n  %s\n",

@@ -11,8 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/up"
@@ -95,6 +97,7 @@ func (p *program) initialise(ctx context.Context, o initOptions, launch folder.L
 	p.warnOfHiddenNodes(o.out, o.params.Accounts...)
 	o.params.From.RequireWeights = p.app.Defaults.RequireWeights
 	h, manifest, err := p.create(ctx, o, launch)
+	p.progress.End()
 	if err != nil {
 		return err
 	}
@@ -112,6 +115,17 @@ func (p *program) initialise(ctx context.Context, o initOptions, launch folder.L
 	for _, a := range h.Accounts {
 		names = append(names, a.Name)
 	}
+	if !o.json && display.ForPeople(p.stdout) {
+		var page display.Page
+		page.Line("Created a network of %s.", display.Count(len(homes), "node", "nodes"))
+		page.Whole("Directory", o.out)
+		page.Field("Nodes", strings.Join(baseNames(homes), ", "))
+		page.Field("Accounts", strings.Join(names, ", "))
+		page.Field("Slot", h.Genesis.SlotLength.String())
+		page.Field("Genesis", h.Genesis.Hash().String())
+		page.Whole("Deployment", manifest)
+		return page.Print(p.stdout)
+	}
 	result := map[string]any{"genesis": h.Genesis.Hash(), "homes": homes, "accounts": names}
 	if manifest != "" {
 		result["deployment"], manifest = manifest, ", deployment "+manifest
@@ -124,6 +138,13 @@ func (p *program) initialise(ctx context.Context, o initOptions, launch folder.L
 	return err
 }
 
+func baseNames(paths []string) (names []string) {
+	for _, path := range paths {
+		names = append(names, filepath.Base(path))
+	}
+	return names
+}
+
 // create writes the network and, with --deploy, returns the path of its deployment file.
 func (p *program) create(ctx context.Context, o initOptions, launch folder.Launch) (h home.Home, manifest string, err error) {
 	params, cleanUp, err := launch.Params(ctx, o.params)
@@ -133,6 +154,11 @@ func (p *program) create(ctx context.Context, o initOptions, launch folder.Launc
 	defer cleanUp()
 	if o.deploy.Target == "kubernetes" && launch.Data.Path != "" {
 		params = withoutStateFile(params)
+	}
+	try := params.Try
+	params.Try = func(g chain.Genesis) error {
+		defer p.progress.Step(ctx, p.stderr, "Writing "+o.out, 0) // each node gets a copy of the state
+		return try(g)
 	}
 	params.Consensus = p.app.StoredProtocol(params.Consensus)
 	protocol, err := p.app.Protocol(params.Consensus, params.Nodes)

@@ -12,9 +12,13 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
 )
+
+// unnamed stands for the name of an address whose key is not in the wallet.
+const unnamed = "-"
 
 // keyLine is a named key as keys shows it: never the secret.
 type keyLine struct {
@@ -26,7 +30,7 @@ type keyLine struct {
 	Encrypted   bool   `json:"encrypted,omitempty"`
 	Checksummed string `json:"checksum_address,omitempty"`
 
-	onTerminal bool // a person reads it, and no script
+	outcome string // the first line of its page, if the command has changed the key
 }
 
 func (p *program) keyLineOf(a home.Account) keyLine {
@@ -38,14 +42,11 @@ func (p *program) keyLineOf(a home.Account) keyLine {
 
 // keyLineAt returns the line of an address that has no name.
 func (p *program) keyLineAt(address string) keyLine {
-	return keyLine{Name: "-", Address: address, Checksummed: p.app.ChecksumAddress(address), onTerminal: isTerminal(p.stdout)}
+	return keyLine{Name: unnamed, Address: address, Checksummed: p.app.ChecksumAddress(address)}
 }
 
 func (k keyLine) String() string {
 	s := fmt.Sprintf("%s %s", k.Name, k.Address)
-	if k.onTerminal && k.Checksummed != "" {
-		s = fmt.Sprintf("%s %s hex %s", k.Name, k.Checksummed, k.Address)
-	}
 	if k.Balance != nil {
 		s += fmt.Sprintf(" balance %d next nonce %d", *k.Balance, *k.Next)
 	}
@@ -53,6 +54,46 @@ func (k keyLine) String() string {
 		s += " encrypted"
 	}
 	return s
+}
+
+func (k keyLine) page() *display.Page {
+	page := new(display.Page)
+	if k.outcome != "" {
+		page.Line("%s", k.outcome)
+	}
+	if k.Name != unnamed {
+		page.Whole("Name", k.Name)
+	}
+	if k.Balance != nil {
+		page.Field("Balance", display.Number(*k.Balance))
+		page.Field("Next nonce", fmt.Sprint(*k.Next))
+	}
+	page.Whole("Address", cmp.Or(k.Checksummed, k.Address))
+	if k.Checksummed != "" {
+		page.Whole("In hex", k.Address)
+	}
+	page.Field("Encrypted", yesOrNothing(k.Encrypted))
+	return page
+}
+
+func yesOrNothing(yes bool) string {
+	if yes {
+		return "yes"
+	}
+	return ""
+}
+
+func keysPage(keys []keyLine) *display.Page {
+	page := new(display.Page)
+	if len(keys) == 0 {
+		page.Line("There are no keys.")
+	}
+	var rows [][]string
+	for _, k := range keys {
+		rows = append(rows, []string{k.Name, cmp.Or(k.Checksummed, k.Address), yesOrNothing(k.Encrypted)})
+	}
+	page.Table([]string{"Name", "Address", "Encrypted"}, rows)
+	return page
 }
 
 func (p *program) newKeys() *cobra.Command {
@@ -102,7 +143,9 @@ func (p *program) newKeysNew(dir *string, asJSON *bool) *cobra.Command {
 		if beforeLaunch {
 			p.warn("%s belongs to no network yet: copy the network's %s into it before you send a transaction", w.Dir, home.GenesisFile)
 		}
-		return show(p.stdout, p.keyLineOf(a), *asJSON)
+		k := p.keyLineOf(a)
+		k.outcome = "Created a key."
+		return show(p.stdout, k, *asJSON)
 	}
 	return cmd
 }
@@ -188,6 +231,9 @@ func (p *program) listKeys(dir string, asJSON bool) error {
 	p.warnOfHiddenNodes(w.Dir, names...)
 	if asJSON {
 		return json.NewEncoder(p.stdout).Encode(lines)
+	}
+	if display.ForPeople(p.stdout) {
+		return keysPage(lines).Print(p.stdout)
 	}
 	for _, l := range lines {
 		if _, err := fmt.Fprintln(p.stdout, l); err != nil {

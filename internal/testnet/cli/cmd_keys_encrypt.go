@@ -54,5 +54,10 @@ func (p *program) rewriteKey(dir, id string, asJSON bool, convert func(home.Acco
 	if err := home.RewriteKey(key.File, key.Key); err != nil {
 		return err
 	}
-	return show(p.stdout, p.keyLineOf(key.Account), asJSON)
+	k := p.keyLineOf(key.Account)
+	k.outcome = "Stored the key without a passphrase."
+	if k.Encrypted {
+		k.outcome = "Encrypted the key."
+	}
+	return show(p.stdout, k, asJSON)
 }

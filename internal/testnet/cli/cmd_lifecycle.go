@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
@@ -31,6 +33,8 @@ func (o *storeOptions) stoppedFlags(cmd *cobra.Command) {
 
 // withLedger opens the store and the ledger of a stopped node, without its key.
 func (o *storeOptions) withLedger(ctx context.Context, f func(context.Context, *app.Prepared) error) error {
+	o.step(ctx, 0)
+	defer o.progress.End()
 	n, err := folder.Load(o.app, o.home, o.data, home.NodeConfig{})
 	if err = cmp.Or(err, folder.CheckPlace(o.place())); err != nil {
 		return err
@@ -76,8 +80,15 @@ func (r rolledBack) String() string {
 	return fmt.Sprintf("rolled back to height %d; the next start executes %d final blocks above it again", r.Height, r.Tip-r.Height)
 }
 
+func (r rolledBack) page() *display.Page {
+	page := new(display.Page)
+	page.Line("Rolled the state back to block %d.", r.Height)
+	page.Line("The next start executes %s again.", display.Count(r.Tip-r.Height, "final block", "final blocks"))
+	return page
+}
+
 func (p *program) newRollback() *cobra.Command {
-	o := &storeOptions{program: p}
+	o := &storeOptions{program: p, work: "Rolling back"}
 	cmd := &cobra.Command{Use: "rollback --home DIR --height N", Short: "Discard the state that a faulty release computed; run this with the repaired release"}
 	o.stoppedFlags(cmd)
 	height := cmd.Flags().Uint64("height", 0, "the last block that was executed correctly")
@@ -88,6 +99,7 @@ func (p *program) newRollback() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			o.progress.End()
 			return show(p.stdout, rolledBack{*height, uint64(tip.BlockNo)}, o.json)
 		})
 	}
@@ -99,10 +111,22 @@ type exported struct {
 	Block   chain.Hash                `json:"block"`
 	Root    chain.Hash                `json:"root"`
 	Weights map[sign.PublicKey]uint64 `json:"weights"`
+
+	file string
 }
 
 func (e exported) String() string {
 	return fmt.Sprintf("exported the state after block %d %s: root %s, %d validators", e.Height, e.Block, e.Root, len(e.Weights))
+}
+
+func (e exported) page() *display.Page {
+	page := new(display.Page)
+	page.Line("Exported the state after block %d.", e.Height)
+	page.Whole("Location", e.file)
+	page.Field("Block hash", e.Block.String())
+	page.Field("State root", e.Root.String())
+	page.Field("Validators", display.Number(len(e.Weights)))
+	return page
 }
 
 func weightsOf(h node.ExportHeader) map[sign.PublicKey]uint64 {
@@ -114,7 +138,7 @@ func weightsOf(h node.ExportHeader) map[sign.PublicKey]uint64 {
 }
 
 func (p *program) newExport() *cobra.Command {
-	o := &storeOptions{program: p}
+	o := &storeOptions{program: p, work: "Exporting"}
 	cmd := &cobra.Command{Use: "export --home DIR --out FILE", Short: "Write the ledger's state at a height, to start a new network from"}
 	o.stoppedFlags(cmd)
 	height := cmd.Flags().Uint64("height", 0, "the last block to include (default: the last final one)")
@@ -124,7 +148,8 @@ func (p *program) newExport() *cobra.Command {
 		var h node.ExportHeader
 		err := writeWhole(o.file, func(f *os.File) error {
 			return o.withLedger(cmd.Context(), func(ctx context.Context, stopped *app.Prepared) (err error) {
-				if _, err = stopped.Export(ctx, chain.BlockNo(*height), f); err == nil {
+				if _, err = stopped.Export(ctx, chain.BlockNo(*height), io.MultiWriter(f, &o.progress)); err == nil {
+					o.progress.Step(ctx, o.stderr, "Checking the export", 0)
 					h, err = p.app.CheckExport(f.Name())
 				}
 				return cmp.Or(err, f.Chmod(0o644))
@@ -133,7 +158,7 @@ func (p *program) newExport() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return show(p.stdout, exported{uint64(h.Height), h.Block, h.Root, weightsOf(h)}, o.json)
+		return show(p.stdout, exported{uint64(h.Height), h.Block, h.Root, weightsOf(h), o.file}, o.json)
 	}
 	return cmd
 }
@@ -151,6 +176,8 @@ func (p *program) stateFlag(cmd *cobra.Command, from *home.Predecessor) {
 		if !ownFlagGiven(cmd.Flags(), "state") {
 			return nil
 		}
+		p.progress.Step(cmd.Context(), p.stderr, "Checking "+from.File, 0)
+		defer p.progress.End()
 		h, err := p.app.CheckExport(from.File)
 		if err != nil {
 			return fmt.Errorf("--state %s: %w", from.File, err)

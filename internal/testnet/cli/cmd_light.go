@@ -12,6 +12,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/light"
@@ -53,6 +54,35 @@ func (v verified) String() string {
 	return text
 }
 
+// pageFor shows what has been verified, and then the block that proves it.
+func (v verified) pageFor(f valueFormat, o lightOptions) *display.Page {
+	page := new(display.Page)
+	switch {
+	case v.Account != nil:
+		page.Line("Verified the account at block %d.", v.Height)
+		page.Whole("Account", f.address(v.Account.Address))
+		page.Field("Balance", display.Number(v.Account.Balance))
+		page.Field("Next nonce", fmt.Sprint(v.Account.Next))
+	case v.Entry != nil && v.Entry.Found:
+		page = f.answerPage("Verified", o.query, v.Entry.Value, v.Height)
+	case v.Entry != nil:
+		page.Line("Verified that %s has no value at block %d.", display.Shorten(o.query, cellMax), v.Height)
+	case v.Receipt != nil:
+		page.Line("Verified that the transaction has %s in block %d.", outcomeOf(v.Receipt), v.Height)
+		addFailure(page, v.Receipt)
+		f.addEvents(page, v.Receipt.Events, nil)
+	default:
+		page.Line("Verified block %d.", v.Height)
+	}
+	if v.Entry != nil && v.Entry.Found { // the ledger's fields may have the same labels
+		page.Blank()
+	}
+	page.Field("Block hash", v.Hash.String())
+	page.Field("Time", display.Time(v.Time))
+	page.Field("Validators", fmt.Sprintf("%d, after %s", v.Validators, display.Count(v.Changes, "change", "changes")))
+	return page
+}
+
 func (p *program) newLight() *cobra.Command {
 	var o lightOptions
 	cmd := &cobra.Command{Use: "light [ACCOUNT]", Short: "Verify a block, and a balance, value or receipt, trusting only the genesis", Args: cobra.MaximumNArgs(1)}
@@ -66,6 +96,9 @@ func (p *program) newLight() *cobra.Command {
 			v, err := p.verify(ctx, n, o, strings.Join(args, ""))
 			if err != nil {
 				return err
+			}
+			if !o.json && display.ForPeople(p.stdout) {
+				return v.pageFor(newValueFormat(ctx, p.app, n, o.home), o).Print(p.stdout)
 			}
 			return show(p.stdout, v, o.json)
 		})

@@ -8,11 +8,11 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/up"
 	"github.com/synodkit/synod/node/health"
 )
@@ -50,21 +50,25 @@ func withNode(url string, f func(*api.Client) error) error {
 
 // lookup makes cmd print the answer of a route, to which its argument is appended.
 func lookup[T any](p *program, cmd *cobra.Command, route string, text func(T) string) *cobra.Command {
+	return lookupPage(p, cmd, route, text, nil)
+}
+
+// lookupPage is lookup for an answer that also has a form for people.
+func lookupPage[T any](p *program, cmd *cobra.Command, route string, text func(T) string,
+	page func(context.Context, *api.Client, T) *display.Page) *cobra.Command {
 	var base string
 	var asJSON bool
 	nodeFlag(cmd, &base)
 	jsonFlag(cmd, &asJSON)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return withNode(base, func(n *api.Client) error {
-			path := route + url.PathEscape(strings.Join(args, ""))
-			if cmd.Flags().Changed("height") {
-				path += "?height=" + cmd.Flag("height").Value.String()
-			}
-			body, err := api.Get[T](cmd.Context(), n, path)
+			body, err := api.Get[T](cmd.Context(), n, route+url.PathEscape(strings.Join(args, "")))
 			switch {
 			case err != nil:
 			case asJSON:
 				err = json.NewEncoder(p.stdout).Encode(body)
+			case page != nil && display.ForPeople(p.stdout):
+				err = page(cmd.Context(), n, body).Print(p.stdout)
 			default:
 				_, err = fmt.Fprintln(p.stdout, text(body))
 			}
@@ -88,30 +92,22 @@ func statusText(s api.Status) string {
 }
 
 func (p *program) newStatus() *cobra.Command {
-	return lookup(p, &cobra.Command{Use: "status", Short: "Show a node's status", Args: noArguments}, "/status", func(s api.Status) string {
+	text := func(s api.Status) string {
 		if s.RulesAdvice == "" {
 			return statusText(s)
 		}
 		return statusText(s) + "\n" + api.Printable(s.RulesAdvice)
-	})
+	}
+	return lookupPage(p, &cobra.Command{Use: "status", Short: "Show a node's status", Args: noArguments}, "/status", text, statusPage)
 }
 
 func (p *program) newBlock() *cobra.Command {
+	var dir string
 	cmd := &cobra.Command{Use: "block (HEIGHT | HASH | latest)", Short: "Show one block; eight digits of its hash are enough", Args: exactlyOne("block")}
-	return lookup(p, cmd, "/block/", p.blockText)
-}
-
-func (p *program) newQuery() *cobra.Command {
-	cmd := &cobra.Command{Use: "query KEY", Short: "Look up a value of the ledger", Args: exactlyOne("key")}
-	cmd.Flags().Uint64("height", 0, "read the state after this block (default: the tip)")
-	return lookup(p, cmd, "/query/", func(v api.Value) string { return valueText(v.Value) })
-}
-
-func valueText(value string) string {
-	if strings.ContainsFunc(value, unicode.IsControl) {
-		return strconv.Quote(value)
-	}
-	return value
+	namesFlag(cmd, p.app, &dir)
+	return lookupPage(p, cmd, "/block/", p.blockText, func(ctx context.Context, n *api.Client, b api.Block) *display.Page {
+		return newValueFormat(ctx, p.app, n, dir).blockPage(b)
+	})
 }
 
 func (p *program) blockText(b api.Block) string {
@@ -132,6 +128,7 @@ func (p *program) blockText(b api.Block) string {
 // chainOptions is what the command line of chain asks for.
 type chainOptions struct {
 	node  string
+	home  string
 	from  uint64
 	limit int
 	json  bool
@@ -150,6 +147,7 @@ func (p *program) newChain() *cobra.Command {
 	}
 	f := cmd.Flags()
 	nodeFlag(cmd, &o.node)
+	namesFlag(cmd, p.app, &o.home)
 	f.Uint64Var(&o.from, "from", 0, "height of the first block (default: show the newest blocks)")
 	f.IntVar(&o.limit, "limit", 10, "number of blocks")
 	f.BoolVar(&o.json, "json", false, "print the blocks as JSON")
@@ -173,6 +171,9 @@ func (p *program) showChain(ctx context.Context, n *api.Client, o chainOptions) 
 	}
 	if o.json {
 		return json.NewEncoder(p.stdout).Encode(blocks)
+	}
+	if display.ForPeople(p.stdout) {
+		return newValueFormat(ctx, p.app, n, o.home).chainPage(blocks).Print(p.stdout)
 	}
 	var out strings.Builder
 	for _, b := range blocks {

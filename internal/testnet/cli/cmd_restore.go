@@ -55,7 +55,7 @@ type restoreOptions struct {
 }
 
 func (p *program) newRestore() *cobra.Command {
-	o := &restoreOptions{storeOptions: storeOptions{program: p}}
+	o := &restoreOptions{storeOptions: storeOptions{program: p, work: "Restoring"}}
 	cmd := &cobra.Command{Use: "restore --home DIR (--node URL | --from FILE)", Short: "Rebuild a lost store from a checkpoint", Long: restoreHelp}
 	f := cmd.Flags()
 	f.StringVar(&o.file, "from", "", "checkpoint file")
@@ -64,7 +64,10 @@ func (p *program) newRestore() *cobra.Command {
 	f.BoolVar(&o.unsafe, "unsafe-allow-old", false, "accept a checkpoint of any age: the node may vote twice, and decided blocks may be lost")
 	f.Uint64Var(&o.era, "era", 0, "with --unsafe-allow-old: the era to begin, the same on all nodes (default: the next one)")
 	f.BoolVar(&o.replace, "replace", false, "first move an existing store aside, to db.old-N/, or to db/.old-N/ if db is a link or a mount point that holds only the store")
-	o.command(cmd, "restored", o.restore, "node", "from")
+	describe := func() storeLine {
+		return storeLine{Result: "restored", outcome: "Restored the store.", place: o.dataDir()}
+	}
+	o.command(cmd, describe, o.restore, "node", "from")
 	_ = cmd.MarkFlagRequired("home")
 	return cmd
 }
@@ -226,7 +229,8 @@ func (o *restoreOptions) awaitNewBlocks(ctx context.Context, n *api.Client, cfg 
 	if limit == 0 {
 		limit = o.skew + time.Minute + time.Duration(30+4*more)*cfg.Genesis.SlotLength
 	}
-	fmt.Fprintf(o.stderr, "%s: waiting for %s blocks from slot %d on, decided without this node\n", o.app.Name, wanted, safe)
+	inform(o.program, fmt.Sprintf("%s: waiting for %s blocks from slot %d on, decided without this node", o.app.Name, wanted, safe))
+	o.progress.Step(ctx, o.stderr, "Waiting for blocks", 0)
 	ctx, cancel := withTimeout(ctx, limit,
 		fmt.Errorf("%s has no such blocks after %v: the other members need a quorum (see --help)", o.node, limit))
 	defer cancel()

@@ -71,6 +71,7 @@ func (p *program) newSubmit() *cobra.Command {
 		},
 	}
 	o.flags(cmd)
+	namesFlag(cmd, p.app, &o.home)
 	return cmd
 }
 

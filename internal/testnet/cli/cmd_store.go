@@ -13,6 +13,7 @@ import (
 
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/store/pebble"
@@ -29,6 +30,8 @@ type storeLine struct {
 	Result string `json:"result"`
 	store.Summary
 	*app.LastBlock
+
+	outcome, place string // of its page
 }
 
 func (l storeLine) String() string {
@@ -39,6 +42,19 @@ func (l storeLine) String() string {
 	return text
 }
 
+func (l storeLine) page() *display.Page {
+	page := new(display.Page)
+	page.Line("%s", l.outcome)
+	page.Whole("Location", l.place)
+	if b := l.LastBlock; b != nil {
+		page.Field("Last block", fmt.Sprint(b.Height))
+		page.Field("Hash", b.Hash.String())
+		page.Field("Time", display.Time(b.Time))
+	}
+	page.Field("Size", display.Bytes(l.Bytes)+" in "+display.Count(l.Entries, "entry", "entries"))
+	return page
+}
+
 // storeOptions are the flags that the store commands share.
 type storeOptions struct {
 	*program
@@ -46,22 +62,33 @@ type storeOptions struct {
 	json                   bool
 
 	last *app.LastBlock // of what the command has read or written
+	work string         // what the progress calls the reading or writing
+}
+
+// step shows the progress of work on a total number of bytes, which is 0 if it is unknown.
+func (o *storeOptions) step(ctx context.Context, total int64) {
+	o.progress.Step(ctx, o.stderr, o.work, total)
 }
 
 func (o *storeOptions) dataDir() string { return cmp.Or(o.data, o.home) }
 
 func (o *storeOptions) place() folder.Place { return folder.Place{Home: o.home, Data: o.data} }
 
-// command makes a store command that needs exactly one of the flags in sources.
-func (o *storeOptions) command(cmd *cobra.Command, result string,
+// command makes a store command that needs exactly one of the flags in sources. describe
+// returns what it prints, but for the figures.
+func (o *storeOptions) command(cmd *cobra.Command, describe func() storeLine,
 	run func(context.Context) (store.Summary, error), sources ...string) *cobra.Command {
 	cmd.Args = noArguments
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		o.step(cmd.Context(), 0)
 		sum, err := run(cmd.Context())
+		o.progress.End()
 		if err != nil {
 			return err
 		}
-		return show(o.stdout, storeLine{result, sum, o.last}, o.json)
+		line := describe()
+		line.Summary, line.LastBlock = sum, o.last
+		return show(o.stdout, line, o.json)
 	}
 	cmd.Flags().StringVar(&o.home, "home", "", "folder of a stopped node")
 	cmd.Flags().StringVar(&o.data, "data-dir", "", "its data directory, if that is not its folder")
@@ -73,33 +100,41 @@ func (o *storeOptions) command(cmd *cobra.Command, result string,
 }
 
 func (p *program) newCheckpoint() *cobra.Command {
-	o := &storeOptions{program: p}
+	o := &storeOptions{program: p, work: "Saving a checkpoint"}
 	cmd := &cobra.Command{Use: "checkpoint (--node URL | --home DIR) --out FILE", Short: "Save a node's store to a file; it holds no keys"}
 	cmd.Flags().StringVar(&o.file, "out", "", "file to write; it must not exist")
 	_ = cmd.MarkFlagRequired("out")
-	return o.command(cmd, "saved", o.checkpoint, "node", "home")
+	describe := func() storeLine { return storeLine{Result: "saved", outcome: "Saved a checkpoint.", place: o.file} }
+	return o.command(cmd, describe, o.checkpoint, "node", "home")
 }
 
 func (p *program) newVerify() *cobra.Command {
-	o := &storeOptions{program: p}
+	o := &storeOptions{program: p, work: "Verifying"}
 	cmd := &cobra.Command{Use: "verify (--node URL | --home DIR | --from FILE)", Short: "Read a whole store or checkpoint and check it"}
 	cmd.Flags().StringVar(&o.file, "from", "", "checkpoint file")
-	return o.command(cmd, "verified", o.verify, "node", "home", "from")
+	describe := func() storeLine {
+		return storeLine{Result: "verified", outcome: "Verified all entries, and found no damage.", place: cmp.Or(o.file, o.node, o.dataDir())}
+	}
+	return o.command(cmd, describe, o.verify, "node", "home", "from")
 }
 
 // read passes f the checkpoint of --node, or else that in --from.
 func (o *storeOptions) read(ctx context.Context, f func(io.Reader) (store.Summary, error)) (sum store.Summary, err error) {
+	var size int64
 	consume := func(r io.ReadCloser, err error) error {
 		if err != nil {
 			return err
 		}
 		defer r.Close()
-		sum, err = f(r)
+		o.step(ctx, size)
+		sum, err = f(io.TeeReader(r, &o.progress))
 		return err
 	}
 	if o.node == "" {
 		if info, err := os.Stat(o.file); err == nil && info.IsDir() {
 			return sum, fmt.Errorf("%s is a directory: want a checkpoint, which in a node's backup is the file %q", o.file, checkpointFile)
+		} else if err == nil {
+			size = info.Size()
 		}
 		err = consume(os.Open(o.file))
 	} else {
@@ -117,6 +152,7 @@ func (o *storeOptions) verify(ctx context.Context) (store.Summary, error) {
 	}
 	kept := new(store.Batch)
 	sum, err := pebble.VerifyEach(ctx, folder.StoreDir(o.dataDir()), pebble.Config{}, func(e store.Entry) {
+		o.progress.Add(len(e.Key) + len(e.Value))
 		if app.DescribesLastBlock(e.Key) {
 			kept.Put(e.Key, e.Value)
 		}
@@ -194,7 +230,7 @@ func (o *storeOptions) write(ctx context.Context, w io.Writer) (sum store.Summar
 		return sum, errors.Join(fmt.Errorf("--home: %s holds no store", folder.StoreDir(o.dataDir())), err)
 	}
 	err = folder.ViewStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
-		sum, err = store.WriteCheckpoint(ctx, w, st)
+		sum, err = store.WriteCheckpoint(ctx, io.MultiWriter(w, &o.progress), st)
 		o.last = app.ReadLastBlock(st)
 		return err
 	})

@@ -5,18 +5,16 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
@@ -24,6 +22,7 @@ import (
 // sendOptions says where a transaction goes, and how long to follow it.
 type sendOptions struct {
 	node       string
+	home       string // whose keys are shown by name
 	wait, json bool
 	timeout    time.Duration
 	retried    bool // the node had the transaction before
@@ -40,8 +39,13 @@ func (o *sendOptions) flags(cmd *cobra.Command) {
 
 func (p *program) newTx() *cobra.Command {
 	cmd := &cobra.Command{Use: "tx", Short: "Send, sign, submit and look up transactions", RunE: oneOfSeveral}
+	var dir string
 	find := &cobra.Command{Use: "show HASH", Short: "Show a transaction's status and receipt; eight digits of its hash are enough", Args: exactlyOne("hash")}
-	cmd.AddCommand(p.newSubmit(), lookup(p, find, "/tx/", func(t api.Tx) string { return p.txOutput(t, "") }))
+	namesFlag(find, p.app, &dir)
+	page := func(ctx context.Context, n *api.Client, t api.Tx) *display.Page {
+		return newValueFormat(ctx, p.app, n, dir).foundTxPage(ctx, n, t)
+	}
+	cmd.AddCommand(p.newSubmit(), lookupPage(p, find, "/tx/", func(t api.Tx) string { return txText(t, "") }, page))
 	if first, ok := p.app.Action(""); ok {
 		signing := p.newSign("sign", first)
 		cmd.AddCommand(signing)
@@ -75,6 +79,7 @@ func (p *program) newSend(action spec.Action) *cobra.Command {
 	flags := p.draftFlags(cmd, action)
 	o.nameFlag = ownFlagName(cmd.Flags(), paymentFlag)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		o.home = cmd.Flag("home").Value.String()
 		if p.app.KVLedger && cmd.Flags().Changed(o.nameFlag) {
 			return p.sendNamed(cmd.Context(), o, flags)
 		}
@@ -103,33 +108,6 @@ func (p *program) sendUnnamed(ctx context.Context, o sendOptions, flags *drafter
 		}
 		return p.follow(ctx, n, o, raw)
 	})
-}
-
-// txOutput returns one line for a pipe, which scripts read, and txLines for a terminal.
-func (p *program) txOutput(t api.Tx, content string) string {
-	if isTerminal(p.stdout) {
-		return txLines(t, content)
-	}
-	return txText(t, content)
-}
-
-// txLines gives the outcome and each event of a receipt a line of their own.
-func txLines(t api.Tx, content string) string {
-	if t.Receipt == nil {
-		return txText(t, content)
-	}
-	receipt := *t.Receipt
-	t.Receipt = nil
-	lines := []string{txText(t, content), api.Result{Failure: receipt.Failure, Reason: receipt.Reason}.String()}
-	for _, e := range receipt.Events {
-		lines = append(lines, "  "+e.String())
-	}
-	return strings.Join(lines, "\n")
-}
-
-func isTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 func txText(t api.Tx, content string) string {
@@ -175,23 +153,31 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 	} else if known, err := n.Tx(ctx, t.Hash); err == nil && (known.Stage == api.Queued || o.retried) { // it is accepted even if this fails
 		t = known
 	}
-	return p.report(o, shown, t)
+	return p.report(ctx, n, o, shown, t)
 }
 
 // report prints a transaction, and returns an error if it has failed or is refused.
-func (p *program) report(o sendOptions, shown api.Transfer, t api.Tx) (err error) {
-	if o.json {
+func (p *program) report(ctx context.Context, n *api.Client, o sendOptions, shown api.Transfer, t api.Tx) (err error) {
+	failed := t.Receipt != nil && t.Receipt.Failure != ""
+	refused := t.Stage == api.Refused && !t.Retrying
+	switch {
+	case o.json:
 		err = json.NewEncoder(p.stdout).Encode(withStatus(shown, t))
-	} else {
-		_, err = fmt.Fprintln(p.stdout, p.txOutput(t, p.app.Line(shown)))
+	case display.ForPeople(p.stdout):
+		err = newValueFormat(ctx, p.app, n, o.home).txPage(shown, t).Print(p.stdout)
+		if (failed || refused) && display.ForPeople(p.stderr) { // the page has the details
+			return errors.New("the transaction has not succeeded")
+		}
+	default:
+		_, err = fmt.Fprintln(p.stdout, txText(t, p.app.Line(shown)))
 	}
-	if t.Receipt != nil && t.Receipt.Failure != "" {
+	if failed {
 		return fmt.Errorf("%v is in a block, but %v", t.Hash, t.Receipt)
 	}
 	if t.ReceiptMissing && o.wait {
 		p.warn("%v is in a block, but may have failed; %v", t.Hash, api.ErrReceiptPruned)
 	}
-	if t.Stage == api.Refused && !t.Retrying {
+	if refused {
 		return fmt.Errorf("%v was refused: %s%s", t.Hash, api.Printable(t.Reason), unsearched(t))
 	}
 	return err

@@ -42,7 +42,7 @@ func (p *program) sendNamed(ctx context.Context, o sendOptions, flags *drafter) 
 		if err != nil {
 			return o.advise(err)
 		}
-		return p.report(o, p.app.Transfer(final.Signed), final.Tx)
+		return p.report(ctx, n, o, p.app.Transfer(final.Signed), final.Tx)
 	})
 }
 

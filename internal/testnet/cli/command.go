@@ -27,6 +27,7 @@ type program struct {
 	stdout, stderr io.Writer
 	invalid        error // a conflict between the ledger's fields and the flags
 
+	progress  display.Progress
 	temporary atomic.Pointer[string] // a directory to delete if the process must exit at once
 }
 
@@ -47,6 +48,7 @@ func (p *program) run(ctx context.Context, args []string) error {
 	root.SetOut(p.stdout)
 	root.SetErr(p.stderr)
 	cmd, err := root.ExecuteContextC(ctx)
+	p.progress.End()
 	// A request's error that is wrapped has advice of its own, such as not to pay again.
 	if _, bare := err.(*url.Error); bare && errors.Is(err, syscall.ECONNREFUSED) && cmd.Flag("node") != nil {
 		return fmt.Errorf("%w; check --node, and that the node runs", err)
@@ -54,17 +56,31 @@ func (p *program) run(ctx context.Context, args []string) error {
 	return err
 }
 
-// Report writes the error of a program as one line, and returns its exit status.
+// Report writes the error of a program, as one line unless a person reads it, and returns its exit status.
 func Report(name string, err error, stderr io.Writer) int {
 	if err == nil {
 		return 0
 	}
-	fmt.Fprintf(stderr, "%s: %s\n", name, oneLine(err))
+	fmt.Fprint(stderr, message(stderr, name+": "+oneLine(err)))
 	return 1
 }
 
 func (p *program) warn(format string, args ...any) {
-	fmt.Fprintf(p.stderr, "%s: warning: %s\n", p.app.Name, fmt.Sprintf(format, args...))
+	inform(p, p.app.Name+": warning: "+fmt.Sprintf(format, args...))
+}
+
+// inform writes a line to standard error.
+func inform(p *program, line string) { p.progress.Print(p.stderr, message(p.stderr, line)) }
+
+// message returns a line of standard error in the form that w gets.
+func message(w io.Writer, line string) string {
+	switch {
+	case !display.ForPeople(w):
+		return line + "\n"
+	case strings.Contains(line, " --home "): // it may hold a command, which could not be pasted if it were wrapped
+		return display.Escape(line) + "\n"
+	}
+	return display.Message(line)
 }
 
 // oneLine folds an error made of several (errors.Join writes one a line) into one line.
@@ -138,10 +154,16 @@ func exactlyOne(what string) cobra.PositionalArgs {
 	}
 }
 
-// show prints a value as one line, or as JSON.
+// paged is a value that has a form for people.
+type paged interface{ page() *display.Page }
+
+// show prints a value as JSON, as a page if it has one and a person reads it, or else as one line.
 func show(out io.Writer, v fmt.Stringer, asJSON bool) error {
 	if asJSON {
 		return json.NewEncoder(out).Encode(v)
+	}
+	if v, ok := v.(paged); ok && display.ForPeople(out) {
+		return v.page().Print(out)
 	}
 	_, err := fmt.Fprintln(out, v)
 	return err

@@ -1,13 +1,16 @@
 // Package cli is the command line of a testnet program. It also writes a Compose file or Kubernetes
 // manifests for a new network, and never replaces an existing one.
 //
+// A command prints JSON, the lines that scripts read, or a page of package display for a person. The
+// first two never change. The files page_*.go lay out a ledger's transactions, blocks and values.
+//
 // # Concurrency
 //
 // Commands that run nodes configure go-log for the whole process.
 //
 // # Errors
 //
-// An error names the flag, the file or the finding that is its cause. [Report] prints it as one line.
+// An error names the flag, the file or the finding that is its cause. [Report] prints it.
 //
 // # Limits
 //

@@ -20,23 +20,35 @@ const genesisDataBytesMax = 1 << 30
 
 // genesisDataFlag defines --genesis-data if the ledger takes such a file, and returns a function that reads it.
 func (p *program) genesisDataFlag(cmd *cobra.Command) func() (folder.GenesisData, error) {
+	step := genesisStep(p, cmd)
 	if p.app.GenesisWithData == nil {
-		return func() (folder.GenesisData, error) { return folder.GenesisData{}, nil }
+		return func() (folder.GenesisData, error) { return folder.GenesisData{Step: step}, nil }
 	}
 	path := cmd.Flags().String("genesis-data", "", "make the first state from this `file`, such as balances in CSV or JSON")
 	return func() (folder.GenesisData, error) {
 		if !ownFlagGiven(cmd.Flags(), "genesis-data") {
-			return folder.GenesisData{}, nil
+			return folder.GenesisData{Step: step}, nil
 		}
 		content, err := awaitInput(cmd.Context(), *path, func() ([]byte, error) { return readGenesisData(*path) })
 		if err != nil {
 			err = fmt.Errorf("--genesis-data: %w", err)
 		}
 		return folder.GenesisData{
-			Path: *path, Content: content,
-			Inform: func(line string) { fmt.Fprintf(p.stderr, "%s: %s\n", *path, line) }, // scripts read standard output
+			Path: *path, Content: content, Step: step,
+			Inform: func(line string) { inform(p, *path+": "+line) }, // scripts read standard output
 			Warn:   func(line string) { p.warn("%s: %s", *path, line) },
 		}, err
+	}
+}
+
+// genesisStep returns a folder.GenesisData.Step that shows the progress of cmd.
+func genesisStep(p *program, cmd *cobra.Command) func(string) {
+	return func(text string) {
+		if text == "" {
+			p.progress.End()
+			return
+		}
+		p.progress.Step(cmd.Context(), p.stderr, text, 0)
 	}
 }
 

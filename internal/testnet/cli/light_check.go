@@ -39,7 +39,8 @@ type lightCheck struct {
 func (l lightCheck) run(ctx context.Context, o lightOptions, account string) (light.Certificate, error) {
 	switch {
 	case o.query != "":
-		return l.entry(ctx, o.query)
+		query, _ := resolveNames(folder.OpenWallet(l.app, o.home), o.query)
+		return l.entry(ctx, query)
 	case o.tx != "":
 		return l.receipt(ctx, o.tx)
 	case account == "":

@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/node/kvledger"
 )
 
@@ -30,11 +29,4 @@ func TestBalanceOfAnAddressNeedsOnlyANode(t *testing.T) {
 	u.fails("keys show --node PORT --home DIR/mistyped "+address, "--home")
 	u.ok("init --out DIR/other --nodes 1")
 	u.fails("keys show --node PORT --home DIR/other "+address, "another network")
-}
-
-func TestOutcomeHasItsOwnLineOnATerminal(t *testing.T) {
-	tx := api.Tx{Stage: api.Included, Final: true, Receipt: &api.Result{Failure: "refused", Reason: "closed"}}
-	tx.Receipt.Events = append(tx.Receipt.Events, api.NewEvent("fee", []string{"1"}))
-	require.Equal(t, tx.Hash.String()+" included: x, final\nfailed (refused): closed\n  fee [\"1\"]", txLines(tx, "x"))
-	require.NotContains(t, new(program).txOutput(tx, "x"), "\n")
 }

@@ -120,7 +120,7 @@ func (p *Page) Table(header []string, rows [][]string) {
 	for _, c := range columns[:len(columns)-1] {
 		room -= c.width + len(gap)
 	}
-	if last.width > room && (room < lastMin || last.longestWord() > room) {
+	if last.width > room && (room < lastMin || last.wouldBreakWord(room)) {
 		p.addRecords(header, rows)
 		return
 	}
@@ -177,14 +177,16 @@ func (c column) aligned(row int) string {
 	return pad(c.cells[row], c.width)
 }
 
-func (c column) longestWord() int {
-	longest := 0
+// wouldBreakWord reports whether the column has a word, such as an address, that only a field keeps whole.
+func (c column) wouldBreakWord(room int) bool {
 	for _, cell := range c.cells {
 		for word := range strings.FieldsSeq(cell) {
-			longest = max(longest, Width(word))
+			if Width(word) > room && fitsOwnLine(word) {
+				return true
+			}
 		}
 	}
-	return longest
+	return false
 }
 
 func pad(text string, columns int) string { return text + strings.Repeat(" ", columns-Width(text)) }

@@ -66,7 +66,7 @@ func Shorten(text string, columns int) string {
 	if fit(text, columns) == len(text) {
 		return text
 	}
-	return text[:fit(text, columns-len("..."))] + "..."
+	return text[:fit(text, max(0, columns-len("...")))] + "..."
 }
 
 // wrap breaks printable text into lines, at a space if there is one. It returns at least one line.
@@ -84,6 +84,26 @@ func wrap(text string, columns int) []string {
 		lines = append(lines, text[:end])
 		text = text[next:]
 	}
+}
+
+// Message returns an error or a warning as escaped lines. It breaks no word, since that may be a path.
+func Message(text string) string {
+	var out strings.Builder
+	used := 0
+	for i, word := range strings.Split(Escape(text), " ") {
+		switch {
+		case i == 0:
+		case used+len(" ")+Width(word) > Columns:
+			out.WriteString("\n" + gap)
+			used = len(gap)
+		default:
+			out.WriteByte(' ')
+			used++
+		}
+		out.WriteString(word)
+		used += Width(word)
+	}
+	return out.String() + "\n"
 }
 
 // Number returns a quantity with its digits in groups. A height or a nonce should not be grouped,

@@ -21,6 +21,15 @@ type GenesisData struct {
 	Content []byte
 
 	Inform, Warn func(line string) // as in spec.Setup
+
+	// Step, if set, is told what takes time, also without a file. It gets "" when the genesis has been tried.
+	Step func(text string)
+}
+
+func (d GenesisData) step(text string) {
+	if d.Step != nil {
+		d.Step(text)
+	}
 }
 
 // Launch describes how a command makes or installs a genesis.
@@ -48,6 +57,7 @@ func (l Launch) Params(ctx context.Context, p home.Params) (_ home.Params, clean
 	}
 	p.From.File = filepath.Join(dir, home.StateFile)
 	p = l.App.ParamsWith(p, l.Options, func(s spec.Setup) ([]byte, error) {
+		l.Data.step("Importing " + l.Data.Path)
 		data, err := l.App.HexAddressesIn(l.Data.Content)
 		if err != nil {
 			return nil, l.refusal(err)
@@ -65,6 +75,8 @@ func (l Launch) Params(ctx context.Context, p home.Params) (_ home.Params, clean
 
 // Try returns an error if no node could start from a genesis. stateFile need not exist.
 func (l Launch) Try(ctx context.Context, g chain.Genesis, stateFile string) error {
+	l.Data.step("Starting the ledger from the genesis as a check")
+	defer l.Data.step("")
 	try := func(ctx context.Context, st store.Store) error {
 		warnings, err := l.App.TryGenesis(ctx, g, st, stateFile)
 		if l.Warn != nil {

@@ -93,11 +93,9 @@ type Key struct {
 	File    string
 }
 
-// Key returns the key with a name or address. Other keys may be unreadable.
-func (w Wallet) Key(id string) (Key, error) {
-	address, _ := w.App.ParseAddress(id) // empty for a name
-	names, err := home.AccountNames(w.Dir)
-	var files []string
+// keyFiles returns the names and files of the keys, accounts first, and why no accounts can be listed.
+func (w Wallet) keyFiles() (names, files []string, err error) {
+	names, err = home.AccountNames(w.Dir)
 	for _, name := range names {
 		files = append(files, home.AccountFile(w.Dir, name))
 	}
@@ -112,6 +110,39 @@ func (w Wallet) Key(id string) (Key, error) {
 		files = append(files, own)
 		err = nil
 	}
+	return names, files, err
+}
+
+// Names returns, by address, a name that [Wallet.Address] takes for each key that can be read.
+func (w Wallet) Names() map[string]string {
+	byAddress := map[string]string{}
+	taken := map[string]bool{} // an account hides a node
+	add := func(name, address string) {
+		if address != "" && !taken[name] && byAddress[address] == "" {
+			byAddress[address] = name
+		}
+		taken[name] = true
+	}
+	names, files, _ := w.keyFiles() // a directory without keys has no names
+	for i, name := range names {
+		var address string
+		if secret, err := home.ReadKey(files[i]); err == nil {
+			address = w.App.Address(secret.Public())
+		}
+		add(name, address)
+	}
+	for _, dir := range w.folders() {
+		if c, err := home.ReadConfig(dir); err == nil && c.Signer != "" {
+			add(c.Name, w.externalAddress(c.Name))
+		}
+	}
+	return byAddress
+}
+
+// Key returns the key with a name or address. Other keys may be unreadable.
+func (w Wallet) Key(id string) (Key, error) {
+	address, _ := w.App.ParseAddress(id) // empty for a name
+	names, files, err := w.keyFiles()
 	for i, name := range names {
 		secret, err := home.ReadKey(files[i])
 		switch {

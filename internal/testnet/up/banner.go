@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/internal/testnet/cluster"
+	layout "github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -64,7 +65,11 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(out, "  %-6s %s %d\n", a.Name, has.Address, has.Balance)
+		if r.out.forPeople {
+			fmt.Fprintf(out, "  %-6s %s %s\n", layout.Escape(a.Name), cmp.Or(r.app.ChecksumAddress(has.Address), has.Address), layout.Number(has.Balance))
+		} else {
+			fmt.Fprintf(out, "  %-6s %s %d\n", a.Name, has.Address, has.Balance)
+		}
 		if i == 0 && has.Balance == 0 && r.options.Data.Path != "" {
 			advice = fmt.Sprintf("%s gives %s nothing: try this with a holder's key as --from", r.options.Data.Path, a.Name)
 		}
@@ -76,6 +81,9 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 // balanceCommand returns a command that shows the balance of the suggested payee.
 func (r *run) balanceCommand(url string) string {
 	payee := r.home.Accounts[1%len(r.home.Accounts)]
+	if r.out.forPeople {
+		return CommandLine("keys", "show", payee.Name, "--home", Absolute(r.home.Dir), "--node", url)
+	}
 	args := []string{"keys", "show", r.app.Address(payee.Key.Public()), "--node", url}
 	if home.Exists(r.app.Network()) { // the default --home may be another network's
 		args = append(args, "--home", Absolute(r.home.Dir))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/cluster"
+	layout "github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/load"
 	"github.com/synodkit/synod/node/health"
 )
@@ -86,11 +87,13 @@ func (m moment) highest() uint64 {
 type terminal struct {
 	io.Writer
 	size func() (width, height int, err error)
+
+	forPeople bool
 }
 
 func terminalOf(w io.Writer) terminal {
-	t := terminal{Writer: w}
-	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+	t := terminal{Writer: w, forPeople: layout.ForPeople(w)}
+	if f, ok := w.(*os.File); ok && t.forPeople && term.IsTerminal(int(f.Fd())) {
 		t.size = func() (width, height int, err error) { return term.GetSize(int(f.Fd())) }
 	}
 	return t
