@@ -24,7 +24,7 @@ import (
 
 // documentedRehearsal returns the commands of the manual's script.
 func documentedRehearsal(t *testing.T) []string {
-	page, err := os.ReadFile("../../docs/recovery.md")
+	page, err := os.ReadFile("../../docs/restores.md")
 	require.NoError(t, err)
 	script := regexp.MustCompile("(?s)## Rehearse a restore\n.*?```console\n(.*?)\n```").FindSubmatch(page)
 	require.NotNil(t, script)
