@@ -14,7 +14,9 @@ tests:
         alertname: SynodValidatorAbsent
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, validator: node3}
-            exp_annotations: {summary: "Validator node3 takes no part in consensus. GET /conditions gives the weight that may still fail."}
+            exp_annotations:
+              summary: "Validator node3 takes no part in consensus. GET /conditions gives the weight that may still fail."
+              runbook_url: "docs/operations.md#a-validator-is-absent-or-jailed"
       - {eval_time: 2m, alertname: SynodNodeWarning}
       - {eval_time: 4m, alertname: SynodValidatorAbsent}
   - name: a node is not behind while it waits for the genesis
@@ -28,7 +30,9 @@ tests:
         alertname: SynodNodeBehind
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: a}
-            exp_annotations: {summary: "a has not caught up. GET /conditions shows its progress."}
+            exp_annotations:
+              summary: "a has not caught up. GET /conditions shows its progress."
+              runbook_url: "docs/operations.md#a-node-is-behind"
   - name: a missing upgrade raises its own alert until the node has the release
     interval: 1m
     input_series:
@@ -38,7 +42,9 @@ tests:
         alertname: SynodUpgradeNeeded
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: a, condition: upgrade_needed}
-            exp_annotations: {summary: "a lacks a scheduled upgrade, and will halt. GET /conditions gives the version and the block."}
+            exp_annotations:
+              summary: "a lacks a scheduled upgrade, and will halt. GET /conditions gives the version and the block."
+              runbook_url: "docs/operations.md#a-node-has-halted-or-needs-an-upgrade"
       - {eval_time: 2m, alertname: SynodNodeWarning}
       - {eval_time: 4m, alertname: SynodUpgradeNeeded}
   - name: a validator that the chain cannot spare raises an alert, which ends after a day in a chain of up to three
@@ -65,11 +71,17 @@ tests:
         alertname: SynodValidatorIndispensable
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: shrunk}
-            exp_annotations: {summary: "The chain stalls if shrunk stops. Bring absent or jailed validators back, or spread the stake."}
+            exp_annotations:
+              summary: "The chain stalls if shrunk stops. Bring absent or jailed validators back, or spread the stake."
+              runbook_url: "docs/operations.md#the-chain-cannot-spare-a-validator"
           - exp_labels: {severity: warning, job: synod, instance: heavy}
-            exp_annotations: {summary: "The chain stalls if heavy stops. Bring absent or jailed validators back, or spread the stake."}
+            exp_annotations:
+              summary: "The chain stalls if heavy stops. Bring absent or jailed validators back, or spread the stake."
+              runbook_url: "docs/operations.md#the-chain-cannot-spare-a-validator"
       - eval_time: 25h
         alertname: SynodValidatorIndispensable
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: heavy}
-            exp_annotations: {summary: "The chain stalls if heavy stops. Bring absent or jailed validators back, or spread the stake."}
+            exp_annotations:
+              summary: "The chain stalls if heavy stops. Bring absent or jailed validators back, or spread the stake."
+              runbook_url: "docs/operations.md#the-chain-cannot-spare-a-validator"

@@ -70,6 +70,30 @@ func linkRule() Rule {
 	}
 }
 
+func runbookRule() Rule {
+	const file, opening = "deploy/alerts.yaml", "- alert: "
+	annotation := regexp.MustCompile(`(?m)^ +runbook_url: "(.+#.+)"$`)
+	return Rule{
+		Name:  "runbook",
+		Holds: "every alert in " + file + " links the section of the manual that has its remedy",
+		Tree: func(p *Pass) {
+			text, _ := fs.ReadFile(p.Tree.fsys, file) // a nested module has no alerts
+			parts := strings.Split(string(text), opening)
+			line := 1 + strings.Count(parts[0], "\n")
+			for _, alert := range parts[1:] {
+				name, _, _ := strings.Cut(alert, "\n")
+				switch link := annotation.FindStringSubmatch(alert); {
+				case link == nil:
+					p.ReportLine(file, line, `%s links no remedy: add runbook_url: "docs/PAGE.md#HEADING"`, name)
+				case !p.Tree.resolves("README.md", link[1]):
+					p.ReportLine(file, line, "the link of %s to %s is broken: no such file or heading", name, link[1])
+				}
+				line += strings.Count(alert, "\n")
+			}
+		},
+	}
+}
+
 // resolves reports whether a link on a page leads to a file, and to a heading if it names one.
 func (t *Tree) resolves(page, link string) bool {
 	file, fragment, hasFragment := strings.Cut(link, "#")

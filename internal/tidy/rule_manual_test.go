@@ -4,7 +4,15 @@ import "strings"
 
 func manualPlants() map[string][]plant {
 	const guide = "-- README.md --\n## Install, run `it`\n```sh\n# comment\n```\n-- docs/guides/a.md --\n# Top\n"
+	const alerts = guide + "-- deploy/alerts.yaml --\n- alert: A\n  runbook_url: \"docs/guides/a.md#top\"\n- alert: B\n"
 	return map[string][]plant{
+		"runbook": {
+			{name: "no link", tree: alerts + "  # runbook_url: \"docs/guides/a.md#top\"\n", want: []string{"deploy/alerts.yaml:3: B links no remedy"}},
+			{name: "a whole page", tree: alerts + "  runbook_url: \"docs/guides/a.md\"\n", want: []string{"deploy/alerts.yaml:3: B links no remedy"}},
+			{name: "no page", tree: alerts + "  runbook_url: \"docs/a.md#top\"\n", want: []string{"deploy/alerts.yaml:3: docs/a.md#top"}},
+			{name: "no heading", tree: alerts + "  runbook_url: \"docs/guides/a.md#end\"\n", want: []string{"deploy/alerts.yaml:3: #end"}},
+			{name: "valid", tree: alerts + "  runbook_url: \"README.md#install-run-it\"\n"},
+		},
 		"length": {
 			{name: "901 words", tree: "-- README.md --\n" + strings.Repeat("a ", 901), want: []string{"README.md:1: 901 words"}},
 			{name: "900 words", tree: "-- README.md --\n" + strings.Repeat("a ", 900)},

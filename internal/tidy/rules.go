@@ -9,7 +9,7 @@ func Rules() []Rule {
 		goRule(), worldRule(), sleepRule(), contextRule(), protocolRule(), processRule(), globalRule(),
 		fileRule(), functionRule(), methodsRule(), formatRule(),
 		docRule(), sectionRule(), commentRule(), readmeRule(), evidenceRule(), leaksRule(),
-		linkRule(), packagesRule(), readmeLengthRule(),
+		linkRule(), runbookRule(), packagesRule(), readmeLengthRule(),
 	}
 }
 
