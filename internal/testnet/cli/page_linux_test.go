@@ -180,6 +180,9 @@ func TestAnswersOfANodeOnATerminal(t *testing.T) {
 
 	datadriven.RunTest(t, "testdata/terminal/answers.txt", func(t *testing.T, d *datadriven.TestData) string {
 		switch d.Cmd {
+		case "tables":
+			s.app.Tables = strings.Fields(d.Input)
+			return ""
 		case "answer":
 			route, body, _ := strings.Cut(words.Replace(d.Input), "\n")
 			answers.Store(route, body)

@@ -15,9 +15,10 @@ const columnsMax = 32
 // answerPage shows the value of a query after a block. verb begins its first line.
 func (f valueFormat) answerPage(verb, query, value string, height uint64) *display.Page {
 	page := new(display.Page)
-	v := parseJSON(value)
-	if v.opener == 0 && !f.app.KVLedger { // only that ledger promises JSON
-		v = jsonValue{text: value}
+	v := jsonValue{text: value}
+	inTable := slices.ContainsFunc(f.app.Tables, func(table string) bool { return strings.HasPrefix(query, table) })
+	if f.app.KVLedger || inTable { // any other value may be a user's text that only looks like JSON
+		v = parseJSON(value)
 	}
 	table := f.tableOf(query)
 	if entries := v.member("entries"); isListing(v) {
