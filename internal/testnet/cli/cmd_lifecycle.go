@@ -32,7 +32,7 @@ func (o *storeOptions) stoppedFlags(cmd *cobra.Command) {
 }
 
 // withLedger opens the store and the ledger of a stopped node, without its key.
-func (o *storeOptions) withLedger(ctx context.Context, f func(context.Context, *app.Prepared) error) error {
+func (o *storeOptions) withLedger(ctx context.Context, open storeOpener, f func(context.Context, *app.Prepared) error) error {
 	o.step(ctx, 0)
 	defer o.progress.End()
 	n, err := folder.Load(o.app, o.home, o.data, home.NodeConfig{})
@@ -42,11 +42,8 @@ func (o *storeOptions) withLedger(ctx context.Context, f func(context.Context, *
 	if exists, err := pebble.Exists(n.Store()); !exists {
 		return errors.Join(fmt.Errorf("--home: %s holds no store", n.Store()), err)
 	}
-	if err := checkStoppedThoroughly(ctx, o.place()); err != nil {
-		return fmt.Errorf("stop the node first: %w", err)
-	}
 	var result error
-	err = folder.WithStore(ctx, n.Data, func(ctx context.Context, st store.Store) error {
+	err = open(ctx, folder.Place{Home: o.home, Data: n.Data}, func(ctx context.Context, st store.Store) error {
 		protocol, err := node.StoredConsensus(st, n.Genesis)
 		if err != nil {
 			return err
@@ -61,9 +58,12 @@ func (o *storeOptions) withLedger(ctx context.Context, f func(context.Context, *
 	})
 	switch {
 	case errors.Is(err, errLedgerDone):
-		return result
-	case errors.Is(err, pebble.ErrLocked):
+		err = result
+	case errors.Is(err, pebble.ErrLocked), errors.Is(err, folder.ErrInUse):
 		return fmt.Errorf("%w; stop the node first", err)
+	}
+	if errors.Is(err, pebble.ErrCorrupt) {
+		return folder.WithWayOut(err, o.app, o.place())
 	}
 	return err
 }
@@ -94,7 +94,7 @@ func (p *program) newRollback() *cobra.Command {
 	height := cmd.Flags().Uint64("height", 0, "the last block that was executed correctly")
 	_ = cmd.MarkFlagRequired("height")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return o.withLedger(cmd.Context(), func(ctx context.Context, stopped *app.Prepared) error {
+		return o.withLedger(cmd.Context(), openToWrite, func(ctx context.Context, stopped *app.Prepared) error {
 			tip, err := stopped.Rollback(ctx, chain.BlockNo(*height))
 			if err != nil {
 				return err
@@ -146,15 +146,22 @@ func (p *program) newExport() *cobra.Command {
 	_ = cmd.MarkFlagRequired("out")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var h node.ExportHeader
-		err := writeWhole(o.file, func(f *os.File) error {
-			return o.withLedger(cmd.Context(), func(ctx context.Context, stopped *app.Prepared) (err error) {
-				if _, err = stopped.Export(ctx, chain.BlockNo(*height), io.MultiWriter(f, &o.progress)); err == nil {
-					o.progress.Step(ctx, o.stderr, "Checking the export", 0)
-					h, err = p.app.CheckExport(f.Name())
-				}
-				return cmp.Or(err, f.Chmod(0o644))
+		export := func(open storeOpener) error {
+			return writeWhole(o.file, func(f *os.File) error {
+				return o.withLedger(cmd.Context(), open, func(ctx context.Context, stopped *app.Prepared) (err error) {
+					if _, err = stopped.Export(ctx, chain.BlockNo(*height), io.MultiWriter(f, &o.progress)); err == nil {
+						o.progress.Step(ctx, o.stderr, "Checking the export", 0)
+						h, err = p.app.CheckExport(f.Name())
+					}
+					return cmp.Or(err, f.Chmod(0o644))
+				})
 			})
-		})
+		}
+		var reader readingOpener
+		err := export(reader.open)
+		if err != nil && reader.refused.Load() { // a ledger may write when it opens, or replays blocks
+			err = export(openToWrite)
+		}
 		if err != nil {
 			return err
 		}
