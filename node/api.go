@@ -46,8 +46,9 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, cfg Config[S, X]) (
 // votes. Use package node/recovery. If it has certainly never signed, Join with an engine without it.
 //
 // A sentry, which is a node with Config.PrivatePeers, gets the zero Tip and no error, so that Start fetches
-// all blocks for its validator. It takes a state only with Config.Retain, a pin or CatchUpConfig.Manual, or
-// if its ledger halts at the genesis.
+// all blocks for its validator. The running node takes a snapshot if its peers turn out to lack some. Join itself
+// takes one for a sentry only with Config.Retain, a pin or CatchUpConfig.Manual, if its ledger halts at the genesis,
+// or if its engine needs Engine.Suspend and has none.
 //
 // A large state comes in parts from several peers, and a later Join resumes it. Join asks a peer that is
 // busy or loses its connection again, until a minute passes without progress, which Config.Health shows.

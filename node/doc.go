@@ -89,7 +89,7 @@
 // Below "node/store/": [generation, store ID, creation time, signature] of this member and of each that it has met.
 // A validator outside the genesis has its key in place of a number. Below "node/certificate/": the
 // light.Certificate of each validator change, and of the block at which the node has joined; and a count of the changes.
-// Below "node/tx/": the transaction index. At "node/sync/" and "node/pin": the progress of state sync.
+// Below "node/tx/": the transaction index. At "node/sync/", "node/pin" and "node/replay": the progress of state sync.
 // Chain selection, pool and signer keep the rest.
 //
 // # Limits

@@ -77,7 +77,7 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 		return at, pinMissing{fmt.Errorf("%w; %s", err, cfg.pinRemedy())}
 	}
 	if cfg.replaysForPrivatePeers() {
-		return at, nil
+		return at, cfg.recordReplay(ctx)
 	}
 	if err := cmp.Or(j.installer.certificates.Clear(ctx), j.sync.load()); err != nil {
 		return at, err
@@ -111,7 +111,7 @@ func (c *settings) replaysForPrivatePeers() bool {
 	switch {
 	case len(c.PrivatePeers) == 0 || c.Retain > 0 || c.pin() != chain.Hash{}:
 		return false
-	case c.CatchUp.Manual: // it could take no snapshot later, if all its peers prune
+	case c.CatchUp.Manual, c.votesFinalize() && c.Engine.Suspend == nil: // it could take no snapshot later, if all its peers prune
 		return false
 	}
 	return c.extensions.Halt == nil || c.extensions.Halt(c.Initial) == nil // a program may lack the first version

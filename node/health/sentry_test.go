@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/harness/nodetest"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/light"
@@ -90,4 +91,64 @@ func TestRemedyOfAStrandedValidatorWorksDuringAStall(t *testing.T) {
 			})
 		})
 	}
+}
+
+// outlastSentry is like replaceSentry, but the other validators prune beyond the tip of the hidden one,
+// which still has all its blocks. It leaves the sentry stopped.
+func (n network) outlastSentry(tune func(*config)) {
+	n.Topology(func(from, to int) bool { return from == hidden && to == sentry || from != hidden && to != hidden })
+	n.BeforeStart = func(i int, cfg *config) {
+		switch i {
+		case sentry:
+			cfg.PrivatePeers = []p2p.PeerID{nodetest.ID(hidden)}
+			tune(cfg)
+		case hidden:
+			cfg.Retain = 1000
+		default:
+			cfg.Retain = 16
+		}
+	}
+	n.Timeout = 5 * time.Minute
+	n.Start(n.All()...)
+	n.Reach(3, hidden)
+	n.Crash(sentry)
+	n.Wipe(sentry)
+	n.Reach(60, 0)
+}
+
+// replayFromValidator starts the sentry, which meets the other validators only once it has blocks.
+func (n network) replayFromValidator() {
+	n.Part(hidden, sentry)
+	n.Start(sentry)
+	n.Reach(3, sentry)
+	n.Heal()
+}
+
+func TestNewSentryTakesASnapshotIfItsReplayEnds(t *testing.T) {
+	simulate(t, "tendermint", 4, 1, func(n network) {
+		n.outlastSentry(func(*config) {})
+		n.At[sentry].Join = true
+		n.replayFromValidator()
+		n.Reach(n.Height(0), hidden)
+	})
+}
+
+// Its running node could take none.
+func TestNewSentryWithoutSuspendTakesASnapshot(t *testing.T) {
+	simulate(t, "tendermint", 4, 1, func(n network) {
+		n.outlastSentry(func(cfg *config) { cfg.Engine.Suspend = nil })
+		n.At[sentry].Join = true
+		n.Start(sentry)
+		n.Reach(n.Height(0), hidden)
+	})
+}
+
+func TestSentryWithoutJoinKeepsItsBlocks(t *testing.T) {
+	long.SkipUnlessWide(t)
+	simulate(t, "tendermint", 4, 1, func(n network) {
+		n.outlastSentry(func(*config) {})
+		n.replayFromValidator()
+		n.Sleep(2 * time.Minute)
+		require.Contains(n, n.awaitAny(health.Pruned, sentry).Cause, "this node keeps all blocks")
+	})
 }
