@@ -124,12 +124,15 @@ func (p *Page) Table(header []string, rows [][]string) {
 		p.addRecords(header, rows)
 		return
 	}
-	for i := range last.cells {
+	for i, cell := range last.cells {
+		if last.width <= room { // or else one long cell would cost each row its width
+			cell = last.aligned(i)
+		}
 		var left strings.Builder
 		for _, c := range columns[:len(columns)-1] {
 			left.WriteString(c.aligned(i) + gap)
 		}
-		p.hang(left.String(), pad("", Columns-room), wrap(strings.TrimRight(last.aligned(i), " "), room))
+		p.hang(left.String(), pad("", Columns-room), wrap(strings.TrimRight(cell, " "), room))
 	}
 }
 

@@ -1,6 +1,8 @@
 package display
 
 import (
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +23,19 @@ func TestWideTableKeepsItsCellsWhole(t *testing.T) {
 	var page Page
 	page.Table([]string{"From", "To"}, [][]string{{hash, hash}, {"b", "c"}})
 	require.Equal(t, "From  "+hash+"\nTo    "+hash+"\n\nFrom  b\nTo    c\n", page.String())
+}
+
+func TestOneLongCellDoesNotWidenTheOtherRows(t *testing.T) {
+	for _, letter := range []string{"a", "9"} {
+		rows := append(slices.Repeat([][]string{{"k", "1"}}, 500), []string{"k", strings.Repeat(letter, 50_000)})
+		var page Page
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		page.Table([]string{"Key", "Value"}, rows)
+		runtime.ReadMemStats(&after)
+		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(5<<20))
+		require.Equal(t, []string{"Key  Value", "k    1"}, page.lines[:2])
+	}
 }
 
 func TestWhatACommandNeedsStaysWhole(t *testing.T) {
