@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -68,11 +69,20 @@ func (p *program) newQuery() *cobra.Command {
 
 func (o queryOptions) run(ctx context.Context, p *program, n *api.Client, typed, parameters string) error {
 	w := folder.OpenWallet(p.app, cmp.Or(o.home, p.app.Network()))
-	query, unknown := resolveNames(w, typed)
+	query, unresolved := resolveNames(w, typed)
+	if query != typed { // another network's key of that name would give a wrong answer
+		switch _, err := folder.SameNetwork(ctx, n, w.Dir); {
+		case err != nil && o.home != "":
+			return err
+		case err != nil: // nobody has named this directory
+			query, unresolved = typed, err
+		}
+	}
 	v, err := api.Get[api.Value](ctx, n, "/query/"+url.PathEscape(query)+parameters)
+	_, refused := errors.AsType[*api.StatusError](err)
 	switch {
-	case err != nil && unknown != "" && display.ForPeople(p.stderr):
-		return fmt.Errorf("%w; %s has no key named %.80q", err, w.Dir, unknown)
+	case refused && unresolved != nil && display.ForPeople(p.stderr):
+		return fmt.Errorf("%w; %w", err, unresolved)
 	case err != nil:
 		return err
 	case o.json:
@@ -84,24 +94,27 @@ func (o queryOptions) run(ctx context.Context, p *program, n *api.Client, typed,
 	return err
 }
 
-// resolveNames returns a query with the address of each key that it names in the place of an address,
-// and a name that no key has. All mistakes are left to the ledger.
-func resolveNames(w folder.Wallet, query string) (resolved, unknown string) {
+// resolveNames returns a query with the address of each key that it names in the place of an address.
+// The error is only a hint at a name that no key has. All mistakes are left to the ledger.
+func resolveNames(w folder.Wallet, query string) (resolved string, unknown error) {
 	if w.App.ReplaceInQuery == nil {
-		return query, ""
+		return query, nil
 	}
+	named := false
 	resolved, err := w.App.ReplaceInQuery(query, func(text string) (string, error) {
 		if _, err := w.App.ParseAddress(text); err == nil || w.App.MeantAsChecksumAddress(text) {
 			return text, nil
 		}
 		address, err := w.Address(text)
 		if err != nil {
-			unknown = text
+			unknown = fmt.Errorf("%s has no key named %.80q", w.Dir, text)
+			return text, nil
 		}
-		return cmp.Or(address, text), nil
+		named = true
+		return address, nil
 	})
-	if err != nil {
-		return query, ""
+	if err != nil || !named { // the ledger may have respelled the rest
+		return query, unknown
 	}
 	return resolved, unknown
 }

@@ -176,7 +176,8 @@ func TestAnswersOfANodeOnATerminal(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(screen), &alice))
 	quoted, err := json.Marshal(hostile)
 	require.NoError(t, err)
-	words := strings.NewReplacer("HOSTILE", strings.Trim(string(quoted), `"`), "HASH", strings.Repeat("ab", 32), "ALICE", alice.Address)
+	words := strings.NewReplacer("HOSTILE", strings.Trim(string(quoted), `"`), "HASH", strings.Repeat("ab", 32), "ALICE", alice.Address,
+		"GENESIS", statusOfFolder(t, dir+"/net/node0").Genesis.String())
 
 	datadriven.RunTest(t, "testdata/terminal/answers.txt", func(t *testing.T, d *datadriven.TestData) string {
 		switch d.Cmd {
@@ -194,6 +195,30 @@ func TestAnswersOfANodeOnATerminal(t *testing.T) {
 		}
 		return s.run(t, d.Input)
 	})
+}
+
+// The alice of another network has another address, whose entries would pass for hers.
+func TestQueryTakesNoNamesOfAnotherNetwork(t *testing.T) {
+	t.Chdir(t.TempDir())
+	a := appOf(t, hotel())
+	require.NoError(t, Run(t.Context(), a, []string{"init", "--nodes", "1"}, io.Discard, io.Discard))
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/status":
+			_ = json.NewEncoder(w).Encode(api.Status{})
+		case "/query/spent/alice":
+			w.WriteHeader(http.StatusBadRequest)
+		default:
+			fmt.Fprint(w, `{"value":"0"}`)
+		}
+	}))
+	defer node.Close()
+	args := []string{"query", "spent/alice", "--node", node.URL}
+
+	require.EqualError(t, Run(t.Context(), a, args, io.Discard, io.Discard), "Bad Request (HTTP 400)")
+	_, screen := onTerminal(t, a, args...)
+	require.Contains(t, screen, "--node is of another network")
+	require.ErrorContains(t, Run(t.Context(), a, append(args, "--home", a.Network()), io.Discard, io.Discard), "--node is of another network")
 }
 
 func TestVariableSelectsTheForm(t *testing.T) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -25,7 +26,7 @@ func (f valueFormat) answerPage(verb, query, value string, height uint64) *displ
 		page.Line("%s %s at block %d.", verb, display.Count(len(entries.members), "entry", "entries"), height)
 		f.addEntries(page, entries.members, table)
 		if next := v.member("next").text; next != "" {
-			page.Whole("Next page", folder.ShellLine(next))
+			page.Whole("Next page", shellWord(next))
 		}
 		return page
 	}
@@ -38,6 +39,27 @@ func (f valueFormat) answerPage(verb, query, value string, height uint64) *displ
 		page.Field(labelOf(m.name), f.inline(m, f.memberType(table.Value, m.name)))
 	}
 	return page
+}
+
+// shellWord quotes text for a shell. Within plain quotes, the escapes of a page would name another key.
+func shellWord(text string) string {
+	if display.Escape(text) == text {
+		return folder.ShellLine(text)
+	}
+	var out strings.Builder
+	for _, r := range text {
+		switch c := string(r); {
+		case r == '\'', r == '\\':
+			out.WriteString(`\` + c)
+		case display.Escape(c) == c:
+			out.WriteString(c)
+		default:
+			for _, b := range []byte(c) {
+				fmt.Fprintf(&out, `\x%02x`, b)
+			}
+		}
+	}
+	return "$'" + out.String() + "'"
 }
 
 // isListing reports whether a value has the form that spec.Ledger.Tables describes, and nothing else.
