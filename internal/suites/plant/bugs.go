@@ -28,17 +28,18 @@ type edit struct {
 	New  string `json:"new"`
 }
 
-func readBugs(path string) (bugs []bug, _ error) {
+// readJSON decodes a file, and refuses unknown fields.
+func readJSON[T any](path string) (value T, _ error) {
 	raw, err := os.ReadFile(path)
 	if err != nil {
-		return nil, err
+		return value, err
 	}
 	decoder := json.NewDecoder(bytes.NewReader(raw))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&bugs); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+	if err := decoder.Decode(&value); err != nil {
+		return value, fmt.Errorf("%s: %w", path, err)
 	}
-	return bugs, nil
+	return value, nil
 }
 
 // apply returns the edited files, by their paths under root.

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"go/ast"
-	"go/parser"
-	"go/token"
+	"go/types"
 	"io/fs"
-	"os"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -15,14 +13,10 @@ import (
 	"strings"
 )
 
-const togglePath = "github.com/synodkit/synod/internal/suites/plant/toggle"
-
-// guarded matches the directories whose checks are listed.
-var guarded = regexp.MustCompile(`^(state|store|mempool|chainsel|consensus/(host|internal/transport)|node/(internal|hosted|light|kvledger)|service|interop/abci/internal)(/|$)|^(node|interop/abci)$`)
-
-// check is a refusal, a verification, a bound, a sync or a release.
+// check is a place that has a switch. Disabling it gives a mutant of its kind.
 type check struct {
-	name string // its directory, function and text, so that most edits leave it unchanged
+	name string // its directory, kind, function and text, so that edits elsewhere leave it unchanged
+	lot  string // decides, with the seed, whether it is in a sample
 	kind string
 	file string
 	line int
@@ -30,7 +24,7 @@ type check struct {
 
 func (c check) String() string {
 	_, rest, _ := strings.Cut(c.name, " ")
-	return fmt.Sprintf("%s:%d %s in %s", c.file, c.line, c.kind, rest)
+	return fmt.Sprintf("%s:%d %s", c.file, c.line, rest)
 }
 
 // catalogue holds the checks of some directories.
@@ -56,60 +50,86 @@ func goFiles(tree fs.FS, directories *regexp.Regexp) (files []string, _ error) {
 	return files, err
 }
 
-// listChecks reads the guarded directories under root that also match only. It leaves out tests and their helpers.
-func listChecks(root string, only *regexp.Regexp) (*catalogue, error) {
-	tree := os.DirFS(root)
-	files, err := goFiles(tree, guarded)
+// listChecks reads the files that match, in the directories that match. It leaves out tests and their helpers.
+func listChecks(tree fs.FS, files, directories *regexp.Regexp) (*catalogue, error) {
+	candidates, err := goFiles(tree, directories)
 	if err != nil {
 		return nil, err
 	}
+	packages := map[string][]string{}
+	for _, file := range candidates {
+		if dir := path.Dir(file); !strings.HasSuffix(file, "_test.go") && !strings.HasSuffix(dir, "test") {
+			packages[dir] = append(packages[dir], file)
+		}
+	}
 	c := &catalogue{switched: map[string]string{}, names: map[string]int{}}
-	for _, file := range files {
-		if !only.MatchString(path.Dir(file)) || strings.HasSuffix(file, "_test.go") || strings.HasSuffix(path.Dir(file), "test") {
+	for _, dir := range slices.Sorted(maps.Keys(packages)) {
+		if !slices.ContainsFunc(packages[dir], files.MatchString) {
 			continue
 		}
-		source, err := fs.ReadFile(tree, file)
+		sources, err := parsePackage(tree, packages[dir])
 		if err != nil {
 			return nil, err
 		}
-		if err := c.add(file, string(source)); err != nil {
-			return nil, err
+		for _, source := range sources {
+			if files.MatchString(source.file) {
+				c.add(source)
+			}
 		}
 	}
 	return c, nil
 }
 
-type insertion struct {
-	offset int
-	text   string
-}
-
-// add lists the checks of a file, and inserts their switches without moving any line.
-func (c *catalogue) add(file, source string) error {
-	positions := token.NewFileSet()
-	syntax, err := parser.ParseFile(positions, file, source, parser.SkipObjectResolution)
-	if err != nil {
-		return err
-	}
-	var insertions []insertion
-	for _, declaration := range syntax.Decls {
+// add lists the checks of a file, and inserts their switches.
+func (c *catalogue) add(source sourceFile) {
+	var sites []site
+	for _, declaration := range source.syntax.Decls {
 		function, isFunction := declaration.(*ast.FuncDecl)
 		if !isFunction {
 			continue
 		}
-		for _, s := range sitesOf(function) {
-			start, end := positions.Position(s.node.Pos()), positions.Position(s.node.End())
-			text := strings.Join(strings.Fields(source[start.Offset:end.Offset]), " ")
-			name := c.unique(fmt.Sprintf("%s %s: %s", path.Dir(file), function.Name.Name, text))
-			c.checks = append(c.checks, check{name, s.kind, file, start.Line})
-			insertions = append(insertions, insertion{start.Offset, fmt.Sprintf(s.before, strconv.Quote(name))}, insertion{end.Offset, s.after})
+		for _, s := range sitesOf(function, source.info) {
+			s.before = fmt.Sprintf(s.before, strings.Join(c.addSite(source, function, s), ", "))
+			sites = append(sites, s)
 		}
 	}
-	if len(insertions) > 0 {
-		imports := insertion{positions.Position(syntax.Name.End()).Offset, "; import " + strconv.Quote(togglePath)}
-		c.switched[file] = insert(source, append(insertions, imports))
+	if len(sites) > 0 {
+		c.switched[source.file] = source.withSwitches(sites)
 	}
-	return nil
+}
+
+// addSite lists the checks of a site, and returns their quoted names.
+func (c *catalogue) addSite(source sourceFile, function *ast.FuncDecl, s site) []string {
+	add := func(text string) string {
+		dir := path.Dir(source.file)
+		name := c.unique(fmt.Sprintf("%s %s in %s: %s", dir, s.kind, qualifiedName(function), text))
+		lot := name
+		if slices.Contains(kindGroups()["off"], s.kind) {
+			// The documented sample of these kinds is drawn without the kind and the receiver.
+			lot = c.unique(fmt.Sprintf("%s %s: %s", dir, function.Name.Name, text))
+		}
+		c.checks = append(c.checks, check{name, lot, s.kind, source.file, source.positions.Position(s.node.Pos()).Line})
+		return strconv.Quote(name)
+	}
+	if s.bounds == nil {
+		return []string{add(source.textOf(s.node))}
+	}
+	names := slices.Repeat([]string{`""`}, len(s.bounds))
+	for i, bound := range s.bounds {
+		if bound != nil {
+			names[i] = add(source.textOf(s.node) + " without " + source.textOf(bound))
+		}
+	}
+	return names
+}
+
+// qualifiedName returns the name of a function, after the type of its receiver if it has one.
+func qualifiedName(function *ast.FuncDecl) string {
+	if function.Recv == nil {
+		return function.Name.Name
+	}
+	receiver, _, _ := strings.Cut(types.ExprString(function.Recv.List[0].Type), "[")
+	return strings.TrimPrefix(receiver, "*") + "." + function.Name.Name
 }
 
 func (c *catalogue) unique(name string) string {
@@ -118,15 +138,4 @@ func (c *catalogue) unique(name string) string {
 		return fmt.Sprintf("%s #%d", name, n)
 	}
 	return name
-}
-
-func insert(source string, insertions []insertion) string {
-	slices.SortStableFunc(insertions, func(a, b insertion) int { return cmp.Compare(a.offset, b.offset) })
-	var text strings.Builder
-	copied := 0
-	for _, i := range insertions {
-		text.WriteString(source[copied:i.offset] + i.text)
-		copied = i.offset
-	}
-	return text.String() + source[copied:]
 }

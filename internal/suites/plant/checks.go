@@ -12,6 +12,7 @@ import (
 var (
 	refusalName      = regexp.MustCompile(`^(Errorf|errors\.New)$|^[eE]rr[A-Z]|[a-z]Error$|^(?i:violat|refus|reject|invalid|corrupt|malformed|ban$)`)
 	verificationName = regexp.MustCompile(`(?i)verif|^check|^valid(ate|$)|^isValid|authori[sz]e`)
+	lookalikeName    = regexp.MustCompile(`(?i)^check(point|sum|out)`)
 	errorName        = regexp.MustCompile(`^(err|errors|cause|Cause)$|Err$`)
 	iterationName    = regexp.MustCompile(`^(yield|visit)$`)
 	boundName        = regexp.MustCompile(`^max.|Max|[lL]imit`)
@@ -23,24 +24,39 @@ var (
 type site struct {
 	kind          string
 	node          ast.Node
-	before, after string // %s in before stands for the quoted name of the check
+	before, after string // %s in before stands for the quoted names of the checks
+	replaced      span   // a part of the node that gives way to the text with
+	with          string
+	bounds        []ast.Expr // of a clamp, which has a check for each that is not nil
 }
 
-// sitesOf returns the checks in a function.
-func sitesOf(function *ast.FuncDecl) []site {
+type span struct{ start, end token.Pos }
+
+// sitesOf returns the checks in a function. Of two on the same node, the first encloses the second.
+func sitesOf(function *ast.FuncDecl, info *types.Info) []site {
 	var sites []site
-	ast.Inspect(function, func(node ast.Node) bool {
+	ast.PreorderStack(function, nil, func(node ast.Node, stack []ast.Node) bool {
 		switch node := node.(type) {
+		case *ast.ArrayType:
+			return false // its length must stay constant
+		case *ast.GenDecl:
+			return node.Tok != token.CONST
 		case *ast.BlockStmt:
-			sites = append(sites, statementSites(node.List)...)
+			sites = append(sites, statementSites(node.List, innermostFunction(stack))...)
 		case *ast.CaseClause:
-			sites = append(sites, statementSites(node.Body)...)
+			sites = append(sites, statementSites(node.Body, innermostFunction(stack))...)
+		case *ast.CommClause:
+			sites = append(sites, statementSites(node.Body, innermostFunction(stack))...)
 		case *ast.AssignStmt:
 			sites = append(sites, durableSites(node.Rhs)...)
+		case *ast.BinaryExpr:
+			sites = append(sites, comparisonSites(node, info)...)
 		case *ast.CallExpr:
 			sites = append(sites, durableSites(node.Args)...)
-			if calls(node, syncName) {
-				sites = append(sites, site{"sync", node, "toggle.Call(%s, func() error { return ", " })"})
+			sites = append(sites, clampSites(node, info)...)
+			// A sync takes at most a context. Package event has another function of that name.
+			if calls(node, syncName) && len(node.Args) <= 1 {
+				sites = append(sites, site{kind: "sync", node: node, before: "toggle.Call(%s, func() error { return ", after: " })"})
 			}
 		}
 		return true
@@ -48,18 +64,30 @@ func sitesOf(function *ast.FuncDecl) []site {
 	return sites
 }
 
+// innermostFunction returns the type of the last function on a stack that begins with a declaration.
+func innermostFunction(stack []ast.Node) *ast.FuncType {
+	for _, node := range slices.Backward(stack) {
+		if literal, isLiteral := node.(*ast.FuncLit); isLiteral {
+			return literal.Type
+		}
+	}
+	return stack[0].(*ast.FuncDecl).Type
+}
+
 func durableSites(values []ast.Expr) (sites []site) {
 	for _, value := range values {
 		if types.ExprString(value) == "store.Durable" {
-			sites = append(sites, site{"sync", value, "toggle.Pick(%s, ", ", store.Visible)"})
+			sites = append(sites, site{kind: "sync", node: value, before: "toggle.Pick(%s, ", after: ", store.Visible)"})
 		}
 	}
 	return sites
 }
 
-func statementSites(statements []ast.Stmt) (sites []site) {
+func statementSites(statements []ast.Stmt, function *ast.FuncType) (sites []site) {
 	var previous ast.Stmt
-	for _, statement := range statements {
+	for i, statement := range statements {
+		following := statements[i+1:]
+		sites = append(sites, caseSites(statement, function, len(following) == 0)...)
 		releases := false
 		switch statement := statement.(type) {
 		case *ast.ExprStmt:
@@ -67,25 +95,29 @@ func statementSites(statements []ast.Stmt) (sites []site) {
 		case *ast.DeferStmt:
 			releases = calls(statement.Call, releaseName)
 		case *ast.IfStmt:
-			sites = append(sites, ifSites(previous, statement)...)
+			sites = append(sites, ifSites(previous, statement, following)...)
 		case *ast.SwitchStmt:
 			sites = append(sites, switchSites(previous, statement)...)
 		}
 		if releases {
-			sites = append(sites, site{"release", statement, "if toggle.When(%s, true) { ", " }"})
+			sites = append(sites, site{kind: "release", node: statement, before: "if toggle.When(%s, true) { ", after: " }"})
 		}
 		previous = statement
 	}
 	return sites
 }
 
-func ifSites(setup ast.Stmt, statement *ast.IfStmt) []site {
+func ifSites(setup ast.Stmt, statement *ast.IfStmt, following []ast.Stmt) []site {
 	if statement.Init != nil {
 		setup = statement.Init
 	}
-	sites := conditionSites(setup, statement.Cond, statement.Body.List)
+	sites := slices.Concat(
+		inversionSites(setup, statement.Cond, statement.Body.List),
+		conditionSites(setup, statement.Cond, statement.Body.List),
+		elseSites(statement, following),
+	)
 	if next, ok := statement.Else.(*ast.IfStmt); ok {
-		sites = append(sites, ifSites(setup, next)...)
+		sites = append(sites, ifSites(setup, next, following)...)
 	}
 	return sites
 }
@@ -100,6 +132,7 @@ func switchSites(setup ast.Stmt, statement *ast.SwitchStmt) (sites []site) {
 	for _, clause := range statement.Body.List {
 		clause := clause.(*ast.CaseClause)
 		for _, condition := range clause.List {
+			sites = append(sites, inversionSites(setup, condition, clause.Body)...)
 			sites = append(sites, conditionSites(setup, condition, clause.Body)...)
 		}
 	}
@@ -128,11 +161,13 @@ func conditionSites(setup ast.Stmt, condition ast.Expr, body []ast.Stmt) []site 
 		kind = "verification"
 	case isBinary && (binary.Op == token.GTR || binary.Op == token.GEQ) && mentions(binary.Y, boundName):
 		kind = "bound"
+	case drops(body):
+		kind = "drop"
 	}
 	if kind == "" {
 		return nil
 	}
-	return []site{{kind, condition, "toggle.When(%s, ", ")"}}
+	return []site{{kind: kind, node: condition, before: "toggle.When(%s, ", after: ")"}}
 }
 
 // onlyTestsErrors reports whether a condition looks at nothing but errors that arose elsewhere.
@@ -201,15 +236,24 @@ func calls(expression ast.Expr, name *regexp.Regexp) bool {
 }
 
 // mentions reports whether a node has such a name, outside of function literals.
-func mentions(node ast.Node, name *regexp.Regexp) (found bool) {
+func mentions(node ast.Node, name *regexp.Regexp) bool {
+	return contains(node, func(expression ast.Expr) bool {
+		switch expression.(type) {
+		case *ast.SelectorExpr, *ast.Ident:
+			return name.MatchString(types.ExprString(expression))
+		}
+		return false
+	})
+}
+
+// contains reports whether a node has an expression that matches, outside of function literals.
+func contains(node ast.Node, matches func(ast.Expr) bool) (found bool) {
 	ast.Inspect(node, func(node ast.Node) bool {
 		switch node := node.(type) {
 		case *ast.FuncLit:
 			return false
-		case *ast.SelectorExpr:
-			found = found || name.MatchString(types.ExprString(node))
-		case *ast.Ident:
-			found = found || name.MatchString(node.Name)
+		case ast.Expr:
+			found = found || matches(node)
 		}
 		return !found
 	})

@@ -51,7 +51,7 @@ func selectBugs(path, pattern string) ([]bug, error) {
 	if err != nil {
 		return nil, err
 	}
-	bugs, err := readBugs(path)
+	bugs, err := readJSON[[]bug](path)
 	if bugs = slices.DeleteFunc(bugs, func(b bug) bool { return !names.MatchString(b.Name) }); err == nil && len(bugs) == 0 {
 		err = fmt.Errorf("no bug in %s matches %q", path, pattern)
 	}

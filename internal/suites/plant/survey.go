@@ -19,34 +19,37 @@ import (
 	"github.com/synodkit/synod/internal/suites/plant/toggle"
 )
 
-// nearby matches the directories whose tests a survey runs by default.
-var nearby = regexp.MustCompile(guarded.String() + `|^(node/(recovery|health|order)|consensus/(raft|tendermint)|internal/suites/healing)$`)
-
 const observeTimeout = 10 * time.Minute
 
 // survey disables one safety check at a time, and looks for a test that then fails.
 type survey struct {
+	files           *regexp.Regexp
 	checked, tested regexp.Regexp // directories
+	kinds           []string
 	checkNames      regexp.Regexp
 	testNames       regexp.Regexp
 	sample          int
 	seed            uint64
 	budget          time.Duration
 	observedFile    string
+	harmlessFile    string
 	list            bool
 }
 
 func surveyChecks(arguments []string, out io.Writer) error {
 	var s survey
 	flags := flag.NewFlagSet("checks", flag.ExitOnError)
+	areaName := flags.String("area", "all", "the code to mutate: core, node or all")
+	kinds := flags.String("kinds", "all", "the kinds of mutant, or their groups off, indirect and wrong, separated by commas")
 	flags.TextVar(&s.checked, "in", regexp.MustCompile(""), "take only the checks in directories that match this regular expression")
 	flags.TextVar(&s.checkNames, "run", regexp.MustCompile(""), "take only the checks whose lines in the list match")
-	flags.TextVar(&s.tested, "packages", nearby, "run the tests in directories that match")
+	flags.TextVar(&s.tested, "packages", regexp.MustCompile(""), "run the tests in directories that match; by default those near the area")
 	flags.TextVar(&s.testNames, "tests", regexp.MustCompile(""), "run only the tests whose names match")
 	flags.IntVar(&s.sample, "sample", 0, "take this many checks; 0 takes all")
 	flags.Uint64Var(&s.seed, "seed", 1, "of the sample")
 	flags.DurationVar(&s.budget, "budget", 30*time.Second, "of CPU time for each check; 0 only reports which checks no test reaches")
 	flags.StringVar(&s.observedFile, "observed", "", "a file that keeps what each test reaches, so that later surveys observe only new tests")
+	flags.StringVar(&s.harmlessFile, "harmless", "internal/suites/plant/harmless.json", "the file of the mutants that are set aside")
 	flags.BoolVar(&s.list, "list", false, "print the checks, and run nothing")
 	if err := flags.Parse(arguments); err != nil {
 		return err
@@ -54,17 +57,40 @@ func surveyChecks(arguments []string, out io.Writer) error {
 	if flags.NArg() > 0 {
 		return fmt.Errorf("unexpected argument %q; select checks with -in and -run", flags.Arg(0))
 	}
+	selected, err := areaOf(*areaName)
+	if err != nil {
+		return err
+	}
+	s.files = selected.files
+	if s.tested.String() == "" {
+		s.tested = *selected.tested
+	}
+	s.kinds, err = parseKinds(*kinds)
+	if err != nil {
+		return err
+	}
 	return s.run(out)
 }
 
 func (s *survey) run(out io.Writer) error {
-	listed, err := listChecks(".", &s.checked)
+	listed, err := listChecks(os.DirFS("."), s.files, &s.checked)
 	if err != nil {
 		return err
 	}
-	checks := slices.DeleteFunc(listed.checks, func(c check) bool { return !s.checkNames.MatchString(c.String()) })
+	checks := slices.DeleteFunc(listed.checks, func(c check) bool {
+		return !slices.Contains(s.kinds, c.kind) || !s.checkNames.MatchString(c.String())
+	})
 	if len(checks) == 0 {
 		return errors.New("no check matches; run this in the root of the module")
+	}
+	setAside, err := readHarmless(os.DirFS("."), s.harmlessFile)
+	if err != nil {
+		return err
+	}
+	matching := len(checks)
+	checks = slices.DeleteFunc(checks, func(c check) bool { return setAside[c.name] })
+	if !s.list {
+		fmt.Fprintf(out, "%d mutants match, of which %d are set aside as harmless.\n", matching, matching-len(checks))
 	}
 	checks = drawSample(checks, s.sample, s.seed)
 	if s.list {
@@ -89,13 +115,13 @@ func (s *survey) run(out io.Writer) error {
 	return s.score(out, checks, tests, runner.run)
 }
 
-// drawSample returns n of the checks. A check's rank depends only on its name and the seed.
+// drawSample returns n of the checks. A check's rank depends only on its lot and the seed.
 func drawSample(checks []check, n int, seed uint64) []check {
 	if n <= 0 || n >= len(checks) {
 		return checks
 	}
 	rank := func(c check) []byte {
-		sum := sha256.Sum256(fmt.Append(nil, seed, c.name))
+		sum := sha256.Sum256(fmt.Append(nil, seed, c.lot))
 		return sum[:]
 	}
 	slices.SortFunc(checks, func(a, b check) int { return bytes.Compare(rank(a), rank(b)) })

@@ -29,23 +29,19 @@ func TestWhatCountsAsACheck(t *testing.T) {
 		`for { if !key.Verify(m) { continue } }`:                    {"verification !key.Verify(m)"},
 		`if len(raw) > bytesMax { return nil }`:                     {"bound len(raw) > bytesMax"},
 		`db.Apply(batch, store.Durable); return file.Sync()`:        {"sync store.Durable", "sync file.Sync()"},
+		`value, err := Sync(ctx, event)`:                            nil,
 		`defer s.Release(1); unpin()`:                               {"release defer s.Release(1)", "release unpin()"},
 		`if err := read(); err != nil { return fmt.Errorf("x") }`:   nil,
 		`if errors.Is(err, io.EOF) { return ErrShort }`:             nil,
 		`if n < 0 { panic(fmt.Errorf("x")) }; if ok { return nil }`: nil,
 	} {
-		c := catalogue{switched: map[string]string{}, names: map[string]int{}}
-		require.NoError(t, c.add("p/p.go", "package p\nfunc f() error { "+body+" }"))
-		var got []string
-		for _, check := range c.checks {
-			got = append(got, check.kind+" "+strings.TrimPrefix(check.name, "p f: "))
-		}
+		got := mutantsOf(t, "off", "func f() error { "+body+" }")
 		require.Equal(t, want, got, body)
 	}
 }
 
 func TestSwitchesKeepTheSyntaxAndTheLines(t *testing.T) {
-	listed, err := listChecks("../../..", regexp.MustCompile(`^(state|store/pebble|mempool)$`))
+	listed, err := listChecks(os.DirFS("../../.."), regexp.MustCompile(""), regexp.MustCompile(`^(state|store/pebble|mempool)$`))
 	require.NoError(t, err)
 	require.NotEmpty(t, listed.switched)
 	for file, text := range listed.switched {
@@ -60,7 +56,7 @@ func TestSwitchesKeepTheSyntaxAndTheLines(t *testing.T) {
 func TestSampleDependsOnTheSeedAlone(t *testing.T) {
 	var checks []check
 	for i := range 100 {
-		checks = append(checks, check{name: fmt.Sprint(i)})
+		checks = append(checks, check{lot: fmt.Sprint(i)})
 	}
 	first := drawSample(slices.Clone(checks), 10, 1)
 	require.Len(t, first, 10)
@@ -89,13 +85,14 @@ func TestBrokenAndFlakyTestsFindNothing(t *testing.T) {
 
 func TestSurveyOfASmallModule(t *testing.T) {
 	long.SkipUnlessWide(t)
-	switchSource, err := os.ReadFile("toggle/toggle.go")
+	switches, err := filepath.Abs("toggle")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	t.Setenv(toggle.Off, "")
+	require.NoError(t, os.CopyFS("internal/suites/plant/toggle", os.DirFS(switches)))
 	for file, text := range map[string]string{
-		"go.mod":                                 "module github.com/synodkit/synod\ngo 1.26\n",
-		"internal/suites/plant/toggle/toggle.go": string(switchSource),
+		"go.mod":                              "module github.com/synodkit/synod\ngo 1.26\n",
+		"internal/suites/plant/harmless.json": `[{"package": "state", "mutant": "comparison in larger: a > b", "reason": "Both are equal."}]`,
 		"state/state.go": `package state
 			import "errors"
 			func admit(n int) error {
@@ -103,15 +100,27 @@ func TestSurveyOfASmallModule(t *testing.T) {
 					return errors.New("refused")
 				}
 				return nil
+			}
+			func budget(n int) int { return min(n, 9) }
+			func larger(a, b int) int {
+				if a > b {
+					return a
+				}
+				return b
 			}`,
+		"state/awkward.go": awkwardSource,
 		"state/state_test.go": "package state\nimport `testing`\n" +
 			"func TestStrict(t *testing.T) { if admit(-1) == nil { t.Fail() } }\n" +
-			"func TestLax(t *testing.T) { admit(5) }\n",
+			"func TestLax(t *testing.T) { admit(5); admit(0) }\n" +
+			"func TestBudget(t *testing.T) { if budget(10) != 9 { t.Fail() } }\n",
 	} {
 		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o700))
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	}
 	var out strings.Builder
-	require.NoError(t, surveyChecks(nil, &out))
+	require.NoError(t, surveyChecks([]string{"-kinds", "off", "-run", "^state/state.go"}, &out))
 	require.Regexp(t, `found .*n < 0\tstate TestStrict ?\nSURVIVED .*n == 5.*\nUNREACHED .*n > 9.*\nScore: 1 of 3`, out.String())
+	out.Reset()
+	require.NoError(t, surveyChecks([]string{"-kinds", "wrong", "-run", "^state/state.go"}, &out))
+	require.Regexp(t, `^4 mutants match, of which 1 are set aside.*\nSURVIVED .*n < 0.*\nUNREACHED .*n > 9.*\nfound .*without 9\tstate TestBudget ?\nScore: 1 of 3`, out.String())
 }

@@ -3,7 +3,8 @@
 // # Concepts
 //
 // The environment variable [Off] names the one check that is disabled. The variable [Log] names a file,
-// to which each check adds its name when it first acts.
+// to which each check adds its name when it first acts. A check acts if disabling it changes the result.
+// The package imports only the standard library, so any package of the project can hold switches.
 //
 // # Concurrency
 //

@@ -18,6 +18,11 @@ func When(check string, condition bool) bool {
 	return condition && process.acts(check)
 }
 
+// Unless returns a condition that input must meet, or true if the check is disabled.
+func Unless(check string, condition bool) bool {
+	return condition || !process.acts(check)
+}
+
 // Call runs a step, unless the check is disabled.
 func Call(check string, step func() error) error {
 	if !process.acts(check) {
