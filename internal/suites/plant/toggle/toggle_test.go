@@ -6,7 +6,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/registry/registrytest"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 func TestSwitchesChangeOnlyTheDisabledCheck(t *testing.T) {
 	defer func(off string) { process.off = off }(process.off)
