@@ -35,12 +35,15 @@ type Member struct {
 	Votes  []string `json:"votes"` // in this round
 }
 
-// Seats is the body of /validators. Nodes of older releases send only the Validators.
+// Seats is the body of /validators. Nodes of older releases send only the current set.
 type Seats struct {
-	Validators
+	Current
 	Upcoming []Validator `json:"upcoming,omitempty"` // the set once all changes so far are in effect
 	Former   []Validator `json:"former,omitempty"`   // validators of the genesis that have no seat now
 }
+
+// Current lets Seats embed Validators under another name. Its own would hide the list from the OpenAPI description.
+type Current = Validators
 
 // Validators is the set that is in effect.
 type Validators struct {

@@ -19,7 +19,7 @@ func (n *Node) Seats(tx *stm.Tx) api.Seats {
 			former = append(former, ledger.Validator{Key: v.Key})
 		}
 	}
-	return api.Seats{Validators: n.Validators(tx), Upcoming: n.named(n.states.upcoming(tx).Validators), Former: n.named(former)}
+	return api.Seats{Current: n.Validators(tx), Upcoming: n.named(n.states.upcoming(tx).Validators), Former: n.named(former)}
 }
 
 // epochAfterNext returns an epoch in which the changes up to a slot are in effect. The next one may

@@ -24,7 +24,7 @@ func nodeWithEveryState(t *testing.T) string {
 	}
 	answers := map[string]any{
 		"/validators": api.Seats{
-			Validators: api.Validators{Epoch: 7, Validators: seats}, Upcoming: seats[:2], Former: []api.Validator{{Name: "node3", Key: "a3"}},
+			Current: api.Validators{Epoch: 7, Validators: seats}, Upcoming: seats[:2], Former: []api.Validator{{Name: "node3", Key: "a3"}},
 		},
 		"/consensus": api.Consensus{Quorum: 666_667, SpareWeight: new(uint64(133_333)), Participation: []health.Validator{
 			{Key: "a0", Weight: 700_000, Presence: health.PresenceActive},

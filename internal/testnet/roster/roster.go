@@ -92,7 +92,7 @@ func (r *Roster) addSeats(seats api.Seats, participation []health.Validator, rec
 	for _, v := range participation {
 		observed[v.Key] = v
 	}
-	for _, seat := range seats.Validators.Validators {
+	for _, seat := range seats.Validators {
 		seen, rec := observed[seat.Key], records[seat.Key]
 		v := Validator{Validator: seat, State: stateOf(seen.Presence), LastSeen: seen.LastSeen, MissedTurns: seen.MissedTurns}
 		_, stays := upcoming[seat.Key]
@@ -133,7 +133,7 @@ func stillSeated(p health.Presence) string {
 
 // addOthers lists those without a seat: the joining, the jailed and the waiting.
 func (r *Roster) addOthers(seats api.Seats, records map[string]record) {
-	listed, former := byKey(seats.Validators.Validators), byKey(seats.Former)
+	listed, former := byKey(seats.Validators), byKey(seats.Former)
 	for _, v := range seats.Upcoming {
 		if _, seated := listed[v.Key]; !seated {
 			listed[v.Key] = v

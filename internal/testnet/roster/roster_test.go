@@ -111,7 +111,7 @@ const (
 
 func TestStates(t *testing.T) {
 	r := fakeNode{
-		seats:     api.Seats{Validators: api.Validators{Epoch: 3, Validators: seatsOf(0, 1, 2, 3, 4, 5, 6)}, Upcoming: seatsOf(0, 1, 2, 6, 7), Former: seatsOf(8)},
+		seats:     api.Seats{Current: api.Validators{Epoch: 3, Validators: seatsOf(0, 1, 2, 3, 4, 5, 6)}, Upcoming: seatsOf(0, 1, 2, 6, 7), Former: seatsOf(8)},
 		consensus: seen(47, active, absent, unknown, active, absent, active, active),
 		records:   []string{bonded, bonded, bonded, jailed, punished, emptied, jailed, bonded, jailed, punished, bonded, emptied},
 	}.read(t)
@@ -152,7 +152,7 @@ func TestSpareWeightAndAlarm(t *testing.T) {
 }
 
 func TestOlderReleaseOrPublicPort(t *testing.T) {
-	n := fakeNode{seats: api.Seats{Validators: api.Validators{Validators: seatsOf(0, 1)}}}
+	n := fakeNode{seats: api.Seats{Current: api.Validators{Validators: seatsOf(0, 1)}}}
 	r := n.read(t)
 	require.Equal(t, []string{"node0 unknown 10", "node1 unknown 10"}, linesOf(r))
 	require.Nil(t, r.Spare)
@@ -183,7 +183,7 @@ func TestUnusableRecordsLeaveTheSeats(t *testing.T) {
 		"only the first 1 records":       {records: []string{bonded}, endless: true},
 		"is not that of package staking": {records: []string{`"text"`}},
 	} {
-		n.seats.Validators.Validators = seatsOf(0)
+		n.seats.Validators = seatsOf(0)
 		n.consensus = seen(7, active)
 		r := n.read(t)
 		require.Equal(t, []string{"node0 active 10"}, linesOf(r))
