@@ -148,6 +148,7 @@ func TestStoredRules3(t *testing.T) {
 			for _, n := range w.nodes {
 				await(w.t, n.name+" switches", func() bool { return w.status(n).Rules == 3 })
 			}
+			w.awaitHeight(4)
 			blocks := w.chain(w.nodes[0])
 			w.awaitHeight(uint64(len(blocks)) + 4)
 			stop(syscall.SIGKILL, w.nodes[:size/2]...)

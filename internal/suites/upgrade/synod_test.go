@@ -53,10 +53,11 @@ func TestSynodStakeVersion1(t *testing.T) {
 		stop(syscall.SIGTERM, w.nodes[size/2:]...)
 		return blocks
 	})
+	w.nodes = w.nodes[:size-1] // the retired one stays down
 	upgraded := w.nodes[0]
 	w.start(current(synod), upgraded)
 	w.requirePrefix(upgraded, blocks)
-	w.start(oldest(synod), w.nodes[1:size-1]...)
+	w.start(oldest(synod), w.nodes[1:]...)
 	w.transact(current(synod), upgraded, "send --from bob --to carol --amount 1")
 	require.Equal(t, size-1, w.seats(upgraded))
 }

@@ -49,7 +49,9 @@ func TestRollingUpgrade(t *testing.T) {
 		l.advance(5)
 		for i, n := range w.nodes {
 			stop(syscall.SIGTERM, n)
-			l.advance(4)
+			if protocol != "snowman" { // its default parameters need all four
+				l.advance(4)
+			}
 			w.start(current(testnet), n)
 			l.advance(4)
 			w.requireRules(n)
