@@ -5,7 +5,7 @@ import { parseExact } from "../lib/api.js";
 import { html } from "../lib/dom.js";
 import { grouped } from "../lib/format.js";
 import { code, facts, figure, grid, link } from "../lib/widgets.js";
-import { accountLink, nameOf, shortAddress } from "./accounts.js";
+import { accountLink, nameOf, shortAddress, shownAddress } from "./accounts.js";
 
 /** @typedef {{key: string, query?: string, value: unknown}} Entry */
 /** @typedef {{value: unknown, kind?: string}} Cell */
@@ -62,12 +62,15 @@ function keyCells(key, typeName, world) {
   }
 }
 
-/** Returns the text of a link to an entry. @param {Cell} cell @param {World} world */
-function keyLabel(cell, world) {
+/**
+ * Returns the text of a link to an entry. An address that is the whole key stays whole, so that it can be looked up.
+ * @param {Cell} cell @param {boolean} isWholeKey @param {World} world
+ */
+function keyLabel(cell, isWholeKey, world) {
   const text = typeof cell.value === "string" ? cell.value : JSON.stringify(cell.value);
   if (!isAddress(cell)) return text || '""';
   const node = world.network.payees?.find((payee) => payee.address === text);
-  return nameOf(text, world.network) ?? node?.name ?? code(shortAddress(text, world));
+  return nameOf(text, world.network) ?? node?.name ?? code(isWholeKey ? shownAddress(text, world) : shortAddress(text, world));
 }
 
 /** @param {Map<string, Cell>[]} rows */
@@ -81,7 +84,7 @@ export function entryTable(name, entries, world) {
   if (columnsOf(values).length > columnsMax) values = entries.map(({ value }) => new Map([["", { value }]]));
   const keyColumns = columnsOf(keys), valueColumns = columnsOf(values);
   const rows = entries.map((e, i) => [
-    ...keyColumns.map((column) => keys[i].get(column)).map((cell) => cell && link("query", e.query ?? `${name}/${e.key}`, keyLabel(cell, world))),
+    ...keyColumns.map((column) => keys[i].get(column)).map((cell) => cell && link("query", e.query ?? `${name}/${e.key}`, keyLabel(cell, keyColumns.length === 1, world))),
     ...valueColumns.map((column) => values[i].get(column)).map((cell) => cell && shown(cell, world)),
   ]);
   const columns = [...keyColumns.map((column) => column || "Key"), ...valueColumns.map((column) => column || "Value")];
