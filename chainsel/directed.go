@@ -157,7 +157,8 @@ func (t *selector[S]) finalize(ctx context.Context, b chain.Block) error {
 	if err := applied(ctx, t.c.cfg.Store, batch, t.c.cfg.Durability); err != nil {
 		return fmt.Errorf("chainsel: storing %v as finalized: %w", at, err)
 	}
-	if t.final = at; selected {
+	t.final = at
+	if selected {
 		return nil
 	}
 	m, err := t.choose(ctx, slices.Clone(t.vol.kids[at.Point.Hash]))

@@ -74,7 +74,8 @@ func openHistory(cfg *Config[any]) (h history[any], ends disk.Ends, err error) {
 	}
 	h = history[any]{cfg, cfg.disk(), true}
 	ends, found, err := h.disk.Ends()
-	if h.disk.Base = ends.Base; err == nil && !found {
+	h.disk.Base = ends.Base
+	if err == nil && !found {
 		err = fmt.Errorf("%w: the store holds no chain", ErrNotFound)
 	}
 	return h, ends, err

@@ -129,7 +129,8 @@ func deleteBelow(ctx context.Context, d disk.Chain, base chain.BlockNo) error {
 			}
 			b.Delete(e.Key)
 			b.Delete(append([]byte(disk.Prefix+"b"), e.Key[len(disk.Prefix)+1:]...))
-			if from = e.Key; b.Len() >= pruneMax {
+			from = e.Key
+			if b.Len() >= pruneMax {
 				break
 			}
 		}

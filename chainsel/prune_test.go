@@ -53,7 +53,8 @@ func TestPruning(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			cfg, _, _ := snapping(store.NewMemory())
 			states := shelf{saved: stm.NewVar(map[chain.BlockNo]tallied{})}
-			if cfg.Retain, cfg.SaveTip = 50, mode == "saved at the tip"; mode != "encoded" {
+			cfg.Retain, cfg.SaveTip = 50, mode == "saved at the tip"
+			if mode != "encoded" {
 				cfg.States = states
 			}
 			grow := func(ctx context.Context, c *Chain[tallied], to int) {
@@ -69,7 +70,8 @@ func TestPruning(t *testing.T) {
 				served, err := c.OpenSnapshot(ctx, 0)
 				require.NoError(t, err)
 				grow(ctx, c, 90)
-				if n := served.After.Header.BlockNo(); cfg.States != nil {
+				n := served.After.Header.BlockNo()
+				if cfg.States != nil {
 					require.Equal(t, n, query(ctx, c.Base).BlockNo, "an open snapshot keeps its blocks")
 					require.Contains(t, states.saved.Load(ctx), n)
 					require.NoError(t, served.State.(io.Closer).Close())
@@ -86,7 +88,8 @@ func TestPruning(t *testing.T) {
 				_, err := c.Block(ctx, blocks[80].Point())
 				require.NoError(t, err)
 			})
-			if states.fail = ledger.ErrLocal; cfg.States != nil {
+			states.fail = ledger.ErrLocal
+			if cfg.States != nil {
 				cfg.States = states
 				_, _, err := newChain(t.Context(), cfg)
 				require.ErrorIs(t, err, ledger.ErrLocal)
@@ -129,7 +132,8 @@ func TestBaseMovesAfterTheDeletionIsQueued(t *testing.T) {
 	cfg, _, _ := snapping(watchedStore{store.NewMemory(), func(ctx context.Context, b *store.Batch) {
 		for op := range b.Ops() {
 			if number, ok := bytes.CutPrefix(op.Key, headers); ok && op.Delete {
-				if deleted.Add(1); uint64(query(ctx, opened.Load().Base).BlockNo) > binary.BigEndian.Uint64(number) {
+				deleted.Add(1)
+				if uint64(query(ctx, opened.Load().Base).BlockNo) > binary.BigEndian.Uint64(number) {
 					early.Add(1)
 				}
 			}

@@ -35,7 +35,8 @@ func (p *pool[S, X]) failLocally(ctx context.Context, c *content[S, X], cause er
 
 // unlessOutdated is failLocally for the sync task: it returns nil if another move is to be tried.
 func (t *syncer[S, X]) unlessOutdated(ctx context.Context, to target[S], cause error) error {
-	if t.retry = false; !isLocal(cause) {
+	t.retry = false
+	if !isLocal(cause) {
 		return cause
 	}
 	outdated, err := stm.Query(ctx, func(tx *stm.Tx) bool {

@@ -118,7 +118,8 @@ func (a *admission[S, X]) enqueue(ctx context.Context, cause error) (_ *local[X]
 	}
 	var events []Event
 	l, err := stm.Atomically(ctx, func(tx *stm.Tx) (l *local[X], err error) {
-		if decided = true; a.p.failed.Get(tx) != nil || a.p.Has(tx, a.id) {
+		decided = true
+		if a.p.failed.Get(tx) != nil || a.p.Has(tx, a.id) {
 			return nil, errAgain
 		}
 		_, err = a.check(a.p.content.Get(tx).state)

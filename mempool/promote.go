@@ -62,13 +62,15 @@ func (t *syncer[S, X]) promote(ctx context.Context, nonces []sequence) error {
 			if err != nil {
 				return err
 			}
-			if more = f.record != nil && f.stage == Pending; f.news {
+			more = f.record != nil && f.stage == Pending
+			if f.news {
 				t.remember(f)
 				t.p.cfg.Tracer.Emit(ctx, f.event(t.known.Tip()))
 			}
 		}
 	}
-	if t.unblocked = nil; t.p.progress.Load(ctx).done < t.requested {
+	t.unblocked = nil
+	if t.p.progress.Load(ctx).done < t.requested {
 		_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits
 			t.p.progress.Set(tx, promotions{t.p.progress.Get(tx).requested, t.requested})
 			return nil

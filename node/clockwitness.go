@@ -90,7 +90,8 @@ func (w clockWitness) run(ctx context.Context) error {
 		peers, _ := stm.Query(ctx, w.due) // never waits
 		for _, peer := range peers {
 			if r, ok := w.read(ctx, peer); ok {
-				if nc.witness.Store(ctx, r); (timeClaim{now: env.Now(ctx)}).confirmedBy(r) {
+				nc.witness.Store(ctx, r)
+				if (timeClaim{now: env.Now(ctx)}).confirmedBy(r) {
 					break
 				}
 			}

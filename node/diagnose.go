@@ -96,7 +96,8 @@ func (d *diagnoser) run(ctx context.Context) (err error) {
 			tx.Check(timer.Fired(tx) || d.isolated(tx) != d.last.isolated || unready && d.view.progress(tx) != d.last.progress)
 			return nil
 		})
-		if timer.Stop(); err == nil {
+		timer.Stop()
+		if err == nil {
 			err = d.examine(ctx)
 		}
 		if err == nil {

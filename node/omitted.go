@@ -99,7 +99,8 @@ func (pr *proposer) findCrowding(ctx context.Context, b *execution.Builder, stuc
 // height proves nothing: a block that upgrades the ledger may take no transactions at all.
 func (pr *proposer) evictOmitted(ctx context.Context, b *execution.Builder, stuck []mempool.Entry[any]) error {
 	before := pr.crowding
-	if pr.crowding = pr.findCrowding(ctx, b, stuck); len(before.entries) == 0 || before.height >= b.On.Tip.BlockNo {
+	pr.crowding = pr.findCrowding(ctx, b, stuck)
+	if len(before.entries) == 0 || before.height >= b.On.Tip.BlockNo {
 		return nil
 	}
 	count, size := pr.excess(b.Pool)

@@ -44,7 +44,8 @@ func (w signerWatch) run(ctx context.Context) error {
 			tx.Check(w.guard.Failure(tx) != nil || w.guard.Anonymous.Get(tx) || due.Fired(tx))
 			return w.report(tx)
 		})
-		if due.Stop(); err != nil {
+		due.Stop()
+		if err != nil {
 			return err
 		}
 	}

@@ -157,7 +157,8 @@ func (s *stateSync) fetch(ctx context.Context, peer p2p.PeerID, sources func() [
 		return err
 	}
 	if errors.Is(err, light.ErrForged) || errors.Is(err, errPinUnmet) { // the staged transitions may be the false ones
-		if s.current = nil; s.trust.reused {
+		s.current = nil
+		if s.trust.reused {
 			err = transient{err}
 		}
 		return errors.Join(err, s.area.Clear(ctx))

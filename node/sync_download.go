@@ -110,7 +110,8 @@ func (d *download) fill(ctx context.Context, peer p2p.PeerID, position func() (u
 		}
 		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // never waits
 			d.serving.Set(tx, with(d.serving.Get(tx), peer, err == nil))
-			if missing := d.missing.Get(tx); err != nil {
+			missing := d.missing.Get(tx)
+			if err != nil {
 				i, _ := slices.BinarySearch(missing, index)
 				d.missing.Set(tx, slices.Concat(missing[:i], []uint64{index}, missing[i:]))
 				return nil

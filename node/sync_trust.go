@@ -121,7 +121,8 @@ func (v *syncTrust) offerConfig(peer p2p.PeerID) statesync.Config {
 
 // withPeer calls fetch with the function that verifies a peer's offer.
 func (v *syncTrust) withPeer(ctx context.Context, peer p2p.PeerID, fetch func(verifyOffer) error) error {
-	if v.reused = false; v.cfg.votesFinalize() {
+	v.reused = false
+	if v.cfg.votesFinalize() {
 		return v.withCertificates(ctx, peer, fetch)
 	}
 	return fetch(func(ctx context.Context, s chain.Snapshot) (*staging.Target, error) {

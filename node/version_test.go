@@ -45,7 +45,8 @@ func TestTransactionsArePulledInTheSharedVersion(t *testing.T) {
 					if err != nil {
 						return err
 					}
-					if nodes = append(nodes, n); i == 0 {
+					nodes = append(nodes, n)
+					if i == 0 {
 						n.OfferUpTo(version)
 					}
 				}

@@ -138,7 +138,8 @@ func TestCancellationReachesAllTasksBeforeAnyReacts(t *testing.T) {
 						_, err := registry.Acquire(s, "resource", func(context.Context) (int, error) { return 0, nil },
 							func(context.Context, int) error { react(); return nil })
 						ready()
-						if <-ctx.Done(); i%2 == 0 && ctx.Err() != nil {
+						<-ctx.Done()
+						if i%2 == 0 && ctx.Err() != nil {
 							react()
 						}
 						return err

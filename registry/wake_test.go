@@ -113,7 +113,8 @@ func TestCancellationRacesWithFrequentWaits(t *testing.T) {
 						if err := awaitInt(ctx, turn, i); err != nil {
 							return err
 						}
-						if setInt(turn, i+1); i == rounds/2 {
+						setInt(turn, i+1)
+						if i == rounds/2 {
 							cancel()
 							return nil
 						}

@@ -26,7 +26,8 @@ func TestPrematureClientStopsNobody(t *testing.T) {
 				return nil
 			}))
 			w.ErrorContains(second(client.ProposeOnce(w.ctx, "key", premature[1])), `service.job1 has no field "Priority"`)
-			if w.deploy(jobs2(atVersion(0)), m); !w.byzantine() {
+			w.deploy(jobs2(atVersion(0)), m)
+			if !w.byzantine() {
 				w.NoError(client.TransferLeadership(w.ctx, m.id))
 			}
 		}

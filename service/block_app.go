@@ -156,7 +156,8 @@ func (a *blockApp) applyPayload(ctx context.Context, d consensus.Decided) error 
 		for n, hash := range hashes {
 			a.pending.finish(tx, hash, proposalOutcome{result: results[n]})
 		}
-		if a.pending.expire(tx); changed {
+		a.pending.expire(tx)
+		if changed {
 			a.pending.keepOnly(tx, members.Members)
 		}
 	})

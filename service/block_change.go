@@ -162,7 +162,8 @@ func (ap *approver) keepApproval(ctx context.Context) error {
 		}
 		limited, cancel := env.WithTimeout(ctx, ap.submitter.itemLifetime(0))
 		err = ap.approve(limited, a)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			_ = env.Sleep(ctx, ap.config.Timeout) // the loop checks ctx
 		}
 	}
@@ -181,7 +182,8 @@ func (ap *approver) nextApproval(tx *stm.Tx) approval {
 		tx.Check(own.Change != chain.Hash{})
 		return a
 	}
-	if a.Change = i.change; own.Change == i.digest {
+	a.Change = i.change
+	if own.Change == i.digest {
 		missing, _ := ap.roster.lacks(m, i.digest)
 		a.CaughtUp = missing == 0 && ap.blockers(tx, m, i, func(p probe) bool { return p.err != nil || p.applied < i.height }) == nil
 		tx.Check(a.CaughtUp != own.CaughtUp)

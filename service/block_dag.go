@@ -18,7 +18,8 @@ func (a *blockApp) prepareBatch(ctx context.Context, room int) []byte {
 	})
 	candidates := make([]inflight.Candidate, len(pending))
 	for n, i := range pending {
-		if candidates[n] = (inflight.Candidate{ID: i.hash, Bytes: i.size(), Group: string(i.hash[:])}); i.origin != a.self {
+		candidates[n] = (inflight.Candidate{ID: i.hash, Bytes: i.size(), Group: string(i.hash[:])})
+		if i.origin != a.self {
 			candidates[n].Rank = 1
 		}
 	}

@@ -105,7 +105,8 @@ func (s *seeder) importSeed(ctx context.Context, id *identity, backup io.Reader)
 		return err
 	}
 	return s.readSeed(ctx, id.Genesis, func(b host.Backup) error {
-		if id.Replaces = b.Cluster; b.Cluster == s.digest {
+		id.Replaces = b.Cluster
+		if b.Cluster == s.digest {
 			return s.errSameCluster()
 		}
 		return nil

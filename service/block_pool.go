@@ -123,7 +123,8 @@ func (p *itemPool) remove(tx *stm.Tx, hash chain.Hash) *item {
 		s.items = s.items.Drop(s.items.Hi())
 	}
 	p.state.Set(tx, s)
-	if o := p.offered.Get(tx); i.offered > 0 {
+	o := p.offered.Get(tx)
+	if i.offered > 0 {
 		p.offered.Set(tx, offers{o.pending - i.offered, o.at})
 	}
 	return i

@@ -61,7 +61,8 @@ func (r *blockRoster) lacks(m membership, change chain.Hash) (approvals, confirm
 	confirmations = approvals
 	for _, s := range m.Approvals {
 		if s.Change == change {
-			if approvals--; s.CaughtUp {
+			approvals--
+			if s.CaughtUp {
 				confirmations--
 			}
 		}

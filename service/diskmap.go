@@ -218,7 +218,8 @@ func (m *DiskMap) From(tx *stm.Tx, key string) iter.Seq2[store.Entry, error] {
 	s := m.current(tx)
 	return func(yield func(store.Entry, error) bool) {
 		for e, err := range m.scanAroundGaps(s, string(dataSection)+key) {
-			if tx.Check(err != stm.ErrRetry); !yield(e, err) {
+			tx.Check(err != stm.ErrRetry)
+			if !yield(e, err) {
 				return
 			}
 		}

@@ -29,7 +29,8 @@ type diskPin struct {
 func (m *DiskMap) pin(ctx context.Context) *diskPin {
 	return peek(ctx, func(tx *stm.Tx) *diskPin {
 		s, pins, number := m.state.Get(tx), m.pins.Get(tx), uint64(0)
-		if s.version = nil; len(pins) > 0 {
+		s.version = nil
+		if len(pins) > 0 {
 			number = pins[len(pins)-1].number + 1
 		}
 		p := &diskPin{store: m.store, number: number, state: s}

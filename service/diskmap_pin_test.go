@@ -25,14 +25,16 @@ func TestDiskMapPinsAndGapsAgainstAMap(t *testing.T) {
 		first, deletes := random.IntN(100), random.IntN(2) == 0
 		for n := range 1 + random.IntN(40) {
 			key, value := fmt.Sprintf("%03d", first+n), strings.Repeat(strconv.Itoa(first), n%3*4000)
-			if now[key] = value; deletes {
+			now[key] = value
+			if deletes {
 				delete(now, key)
 				update(ctx, func(tx *stm.Tx) { m.Delete(tx, key) })
 			} else {
 				require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { return m.Set(tx, key, []byte(value)) }))
 			}
 		}
-		if require.NoError(t, m.Commit(ctx, nil)); random.IntN(2) == 0 {
+		require.NoError(t, m.Commit(ctx, nil))
+		if random.IntN(2) == 0 {
 			require.NoError(t, m.Sync(ctx))
 		}
 	}
@@ -42,7 +44,8 @@ func TestDiskMapPinsAndGapsAgainstAMap(t *testing.T) {
 		i, got := step%2, map[string]string{}
 		for e, err := range pins[i].entries {
 			require.NoError(t, err)
-			if got[string(e.Key)] = string(e.Value); len(got) == 5 {
+			got[string(e.Key)] = string(e.Value)
+			if len(got) == 5 {
 				change()
 			}
 		}

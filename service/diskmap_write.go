@@ -32,7 +32,8 @@ func (m *DiskMap) Commit(ctx context.Context, records []store.Op) error {
 			add(key, value)
 		}
 		for _, op := range records {
-			if key := string(recordSection) + string(op.Key); op.Delete {
+			key := string(recordSection) + string(op.Key)
+			if op.Delete {
 				add(key, nil)
 			} else {
 				add(key, append([]byte{}, op.Value...))

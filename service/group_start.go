@@ -45,7 +45,8 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 	}
 	if !stored && !id.Joiner {
 		id.FirstFormat, id.FirstVersion = g.applier.supported.format, g.applier.supported.version
-		if id.FirstIndex = g.applier.sessions.Clock + 1; g.traits.Log { // see activator.mustSkip
+		id.FirstIndex = g.applier.sessions.Clock + 1
+		if g.traits.Log { // see activator.mustSkip
 			id.FirstIndex += id.Genesis.Skip
 		}
 	}

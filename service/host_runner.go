@@ -23,7 +23,8 @@ type hostRunner struct {
 // newHost completes the configuration of a host, and makes it.
 func (r *hostRunner) newHost(ctx context.Context, c host.Config) (*host.Replica, error) {
 	c.Self, c.Pace = consensus.ID(r.self), consensus.Pacemaker{First: r.config.Timeout, Ratio: 1.5, Max: serveTimeoutsMax * r.config.Timeout}
-	if c.Versions, c.PruneTo = r.config.Rules, r.quota.pruneTo; r.config.Tune != nil {
+	c.Versions, c.PruneTo = r.config.Rules, r.quota.pruneTo
+	if r.config.Tune != nil {
 		r.config.Tune(&c)
 	}
 	set(ctx, r.signer, statementSigner{c.Sign, c.Verify})

@@ -51,7 +51,8 @@ func IDOf(key sign.PublicKey) ID {
 func publicKeyOf(id ID) (key sign.PublicKey, _ error) {
 	decoded, err := libp2ppeer.Decode(string(id))
 	if err == nil && len(decoded) > len(key) {
-		if copy(key[:], decoded[len(decoded)-len(key):]); IDOf(key) == id {
+		copy(key[:], decoded[len(decoded)-len(key):])
+		if IDOf(key) == id {
 			return key, nil
 		}
 	}

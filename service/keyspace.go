@@ -105,7 +105,8 @@ func (w *batchWriter) clearRange(ctx context.Context, from, to []byte) error {
 
 func (w *batchWriter) flush(ctx context.Context, d store.Durability) error {
 	ticket, err := w.store.Apply(ctx, w.batch, d)
-	if w.batch = new(store.Batch); err != nil {
+	w.batch = new(store.Batch)
+	if err != nil {
 		return err
 	}
 	return ticket.Wait(ctx)

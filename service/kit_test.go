@@ -130,7 +130,8 @@ func simulate(t *testing.T, seed uint64, p host.Protocol, script func(w *world))
 			w.net = simnet.New(simnet.Config{Latency: 5 * time.Millisecond})
 			w.config = Config{Protocol: p, Authorize: func(id ID) Access { return w.access[id] }, Tune: func(c *host.Config) {
 				c.SnapshotEvery, c.Keep, c.Log.SnapshotEvery, c.Log.Trailing = 4, 4, 8, 1
-				if self := c.Self; c.Sign != nil { // signatures would take most of the time
+				self := c.Self
+				if c.Sign != nil { // signatures would take most of the time
 					c.Sign, c.Verify = func(content []byte) []byte { return fakeSignature(self, content) }, verifyFakes
 				}
 			}}
@@ -359,7 +360,8 @@ func (m *testMember) open(ctx context.Context, s *registry.Scope, network *simne
 		}
 		return err
 	}
-	if m.machine = (memoryTally{NewMap[string, int]()}); len(m.disks) > 1 {
+	m.machine = (memoryTally{NewMap[string, int]()})
+	if len(m.disks) > 1 {
 		st, err := m.disks[1].Open(ctx)
 		w.NoError(err)
 		m.stores = append(m.stores, st)

@@ -82,10 +82,12 @@ func (l *lifetime) run(owner context.Context, ready func()) error {
 		running, stop := env.WithCancel(ctx)
 		defer stop()
 		defer env.AfterFunc(owner, stop)()
-		if err := await(running, l.closed.Get); ctx.Err() != nil {
+		err := await(running, l.closed.Get)
+		if ctx.Err() != nil {
 			return err
 		}
-		if set(ctx, l.leaving, true); l.leave != nil {
+		set(ctx, l.leaving, true)
+		if l.leave != nil {
 			l.leave(ctx)
 		}
 		if ctx.Err() == nil {

@@ -201,7 +201,8 @@ func TestPatienceFollowsTheLatency(t *testing.T) {
 	attempts := func(size int, latency time.Duration) (n int) {
 		for n = 1; n < 10; n++ {
 			within, backoff := p.allow(ctx, size)
-			if p.record(ctx, within, backoff, min(latency, within)); latency < within {
+			p.record(ctx, within, backoff, min(latency, within))
+			if latency < within {
 				break
 			}
 		}

@@ -41,7 +41,8 @@ func (s *fieldSearch) visit(v reflect.Value, at containerField) {
 		if at.address = v.Pointer(); v.IsNil() || s.seen[at.address] {
 			return
 		}
-		if s.seen[at.address] = true; isContainer(v.Type()) {
+		s.seen[at.address] = true
+		if isContainer(v.Type()) {
 			s.found = append(s.found, at)
 		} else {
 			s.visit(v.Elem(), at)

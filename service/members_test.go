@@ -30,7 +30,8 @@ func TestLearner(t *testing.T) {
 		w.False(role())
 		w.NoError(admin.ChangeMembers(w.ctx, MemberChange{Promote: []ID{learner.id}}))
 		w.True(role())
-		if err := admin.TransferLeadership(w.ctx, learner.id); w.byzantine() {
+		err := admin.TransferLeadership(w.ctx, learner.id)
+		if w.byzantine() {
 			w.ErrorIs(err, ErrInvalid)
 		} else {
 			w.NoError(err)

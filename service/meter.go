@@ -29,7 +29,8 @@ func (s sample) each() time.Duration { return s.took / time.Duration(max(s.comma
 func (s samples) typical() time.Duration {
 	var sum, slowest sample
 	for _, x := range s {
-		if sum = (sample{sum.took + x.took, sum.commands + x.commands}); x.each() > slowest.each() {
+		sum = (sample{sum.took + x.took, sum.commands + x.commands})
+		if x.each() > slowest.each() {
 			slowest = x
 		}
 	}

@@ -107,7 +107,8 @@ func NewNode(ctx context.Context, s *registry.Scope, c NodeConfig) (*Node, error
 			return err
 		}
 		s.Go("run", func(ctx context.Context) error {
-			if err := n.router.Run(ctx); !life.cancelled() { // the network may have ended with the scope
+			err := n.router.Run(ctx)
+			if !life.cancelled() { // the network may have ended with the scope
 				return err
 			}
 			return nil

@@ -226,7 +226,8 @@ func (q *quorumRemote) ask(ctx context.Context, request wire.Request, impatient 
 		}
 		agreeing = largestAgreement(replies)
 		answers := slices.DeleteFunc(slices.Clone(replies), func(r reply) bool { return r.err != nil })
-		if now := env.Now(ctx); impatient && deadline.IsZero() && len(answers) >= q.quorum {
+		now := env.Now(ctx)
+		if impatient && deadline.IsZero() && len(answers) >= q.quorum {
 			deadline = now.Add(now.Sub(began))
 		}
 	}
@@ -265,7 +266,8 @@ func largestAgreement(replies []reply) (most []reply) {
 				others = append(others, r)
 			}
 		}
-		if rest = others; len(equal) > len(most) {
+		rest = others
+		if len(equal) > len(most) {
 			most = equal
 		}
 	}

@@ -71,7 +71,8 @@ func TestCatchUpDoesNotOverfillADisk(t *testing.T) {
 					w.useDefaultSnapshots()
 					w.config.DiskReserve = 160 * blobBytes // the floor is 40 blobs
 					files := capacity - 130*blobBytes
-					if w.program = secondDiskProgram(capacity, stores, writer == "custom machine"); writer == "host" {
+					w.program = secondDiskProgram(capacity, stores, writer == "custom machine")
+					if writer == "host" {
 						w.capacity, w.program, files = capacity, crowdedProgram(stores, blobProgram(false)), capacity-50*blobBytes
 					}
 					members := w.cluster()

@@ -15,7 +15,8 @@ import (
 func (w *world) recoverCount(survivors []*testMember) int {
 	latest := survivors[0]
 	for _, m := range survivors {
-		if w.NoError(m.Fence(w.ctx)); m.status().Applied > latest.status().Applied {
+		w.NoError(m.Fence(w.ctx))
+		if m.status().Applied > latest.status().Applied {
 			latest = m
 		}
 	}

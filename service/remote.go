@@ -72,7 +72,8 @@ func (r *remote) attempt(ctx context.Context, request wire.Request) (wire.Respon
 func (r *remote) tryEach(ctx context.Context, request wire.Request) (wire.Response, error) {
 	now := r.route.Load(ctx)
 	if !r.config.Pinned {
-		if request.Known = now.known; !now.failedAt.IsZero() && env.Now(ctx).Sub(now.failedAt) > detourTimeouts*r.config.Timeout {
+		request.Known = now.known
+		if !now.failedAt.IsZero() && env.Now(ctx).Sub(now.failedAt) > detourTimeouts*r.config.Timeout {
 			request.Known = unknownRoute
 		}
 	}
@@ -144,7 +145,8 @@ func (r *remote) learn(ctx context.Context, response wire.Response) {
 	}
 	update(ctx, func(tx *stm.Tx) {
 		now := r.route.Get(tx)
-		if now.failure = nil; len(addresses) > 0 && !r.config.Pinned {
+		now.failure = nil
+		if len(addresses) > 0 && !r.config.Pinned {
 			now = route{addresses: addresses, known: response.Known}
 		}
 		r.route.Set(tx, now)

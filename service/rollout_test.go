@@ -85,7 +85,8 @@ func TestPrematureClientOfANewMemberStopsNobody(t *testing.T) {
 		w.program = jobs2(atVersion(2))
 		joiner := w.joiner(members...)
 		w.NoError(w.admin(members...).ChangeMembers(w.ctx, MemberChange{Add: addressesOf(joiner)}))
-		if w.deploy(w.program, members[1:]...); !w.byzantine() {
+		w.deploy(w.program, members[1:]...)
+		if !w.byzantine() {
 			w.NoError(joiner.TransferLeadership(w.ctx, joiner.id))
 		}
 		w.ErrorIs(second(clientOf[job2](joiner).Propose(w.ctx, job2{Priority: 1})), ErrRejected)

@@ -26,7 +26,8 @@ func (c *crowdedTable) attempt(_ context.Context, request wire.Request) (respons
 	if batch, err := session.DecodeBatch(request.Body); err == nil {
 		response.Body, _ = c.Apply(batch, func(uint64, []byte) ([]byte, error) { c.applied++; return c.result, nil })
 	}
-	if response.Clock = c.Clock; c.loseAnswer {
+	response.Clock = c.Clock
+	if c.loseAnswer {
 		c.loseAnswer = false
 		c.evictAll()
 		return response, marked(ErrUnavailable, ErrUncertain)

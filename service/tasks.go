@@ -78,7 +78,8 @@ func gather[T any](ctx context.Context, ids []ID, enough func(*stm.Tx, []T) bool
 			s.Go(string(id), func(ctx context.Context) error {
 				value, wanted := f(ctx, id)
 				update(ctx, func(tx *stm.Tx) {
-					if open.Set(tx, open.Get(tx)-1); wanted {
+					open.Set(tx, open.Get(tx)-1)
+					if wanted {
 						values.Set(tx, append(slices.Clip(values.Get(tx)), value))
 					}
 				})

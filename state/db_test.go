@@ -54,7 +54,8 @@ func TestRandomHistories(t *testing.T) {
 			for range r.IntN(1 + keys>>r.IntN(4)) {
 				key, value := keyOf(r.IntN(keys)), []string{"", "a", "b"}[r.IntN(3)]
 				changes = append(changes, Entry{key, []byte(value)})
-				if model[string(key)] = value; value == "" {
+				model[string(key)] = value
+				if value == "" {
 					delete(model, string(key))
 				}
 			}
@@ -229,7 +230,8 @@ func TestStatesSavesOtherHeightsAfterACrash(t *testing.T) {
 	}
 	require.NoError(t, states.Release(ctx, 20))
 	for height, kept := range map[int]bool{10: false, 20: true, 25: true, 30: false, 35: true} {
-		if tree, err := states.Load(ctx, tipAt(height)); kept {
+		tree, err := states.Load(ctx, tipAt(height))
+		if kept {
 			require.NoError(t, err)
 			require.Len(t, contentOf(t, tree), height)
 		} else {

@@ -169,7 +169,8 @@ func (db *DB) decodePage(n *node, body []byte) (subtree, error) {
 }
 
 func appendNode(b []byte, n *node) []byte {
-	if b = cbor.AppendUint(b, n.sum().count); n == nil {
+	b = cbor.AppendUint(b, n.sum().count)
+	if n == nil {
 		return b
 	}
 	return cbor.AppendBytes(cbor.AppendUint(b, n.bytes), n.hash[:])

@@ -18,7 +18,8 @@ func TestYieldsOnlyWhileItPays(t *testing.T) {
 				continue
 			}
 			n++
-			if untimed += took; !p.timed() {
+			untimed += took
+			if !p.timed() {
 				p.record(changed, 0)
 				continue
 			}

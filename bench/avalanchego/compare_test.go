@@ -48,7 +48,8 @@ func TestSameResultAfterEveryPoll(t *testing.T) {
 			c.poll()
 		}
 	}
-	if t.Logf("%+v", seen); min(seen.EndedEarly, seen.Switches, seen.Accepted, seen.Rejected) < seen.Polls/100 {
+	t.Logf("%+v", seen)
+	if min(seen.EndedEarly, seen.Switches, seen.Accepted, seen.Rejected) < seen.Polls/100 {
 		t.Fatal("the inputs are too tame")
 	}
 }

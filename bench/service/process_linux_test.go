@@ -110,7 +110,8 @@ func start(b *testing.B, variables []string, program string, args ...string) *pr
 	p.orders, p.reports = must(p.StdinPipe()), json.NewDecoder(must(p.StdoutPipe()))
 	check(p.Start())
 	b.Cleanup(func() {
-		if check(p.orders.Close()); *profileDir == "" || variables == nil {
+		check(p.orders.Close())
+		if *profileDir == "" || variables == nil {
 			check(p.Process.Kill())
 		}
 		_ = p.Wait() // it reports the signal

@@ -144,7 +144,8 @@ func TestSameHeads(t *testing.T) {
 			}
 		}
 	}
-	if t.Logf("the head changed %d times", changes); changes < 3000 {
+	t.Logf("the head changed %d times", changes)
+	if changes < 3000 {
 		t.Fatal("the inputs hardly move the head")
 	}
 }

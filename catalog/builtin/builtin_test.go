@@ -42,7 +42,8 @@ func TestOneProtocolLinksNoOther(t *testing.T) {
 	const module = "github.com/synodkit/synod/"
 	var protocols []string
 	for _, e := range builtin.Catalog() {
-		if pkg, _, _ := strings.Cut(e.Name, "-"); e.Protocol != nil {
+		pkg, _, _ := strings.Cut(e.Name, "-")
+		if e.Protocol != nil {
 			protocols = append(protocols, module+"consensus/"+pkg)
 		}
 	}

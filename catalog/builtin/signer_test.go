@@ -142,7 +142,8 @@ func failSigners(c *wordCluster, e catalog.Entry) {
 	c.Include(0, []byte("again"))
 	c.Reach(c.Height(0)+2, c.Except(1)...)
 	c.Unblamed(c.Except(1)...)
-	if height := c.Height(0); e.Traits.Merges {
+	height := c.Height(0)
+	if e.Traits.Merges {
 		c.Sleep(2 * time.Second)
 		_, err := c.Node(0).Certificate(c.Ctx, height)
 		c.Must(err)

@@ -86,7 +86,8 @@ func (c *crowd) exchange(ctx context.Context, t *testing.T, bodies map[chain.Has
 			if f.Origin != self || f.Repeat {
 				continue
 			}
-			if sides[i%2] = append(sides[i%2], f.Raw); len(f.Bodies) > 0 && bodies[f.Bodies[0]] == nil {
+			sides[i%2] = append(sides[i%2], f.Raw)
+			if len(f.Bodies) > 0 && bodies[f.Bodies[0]] == nil {
 				bodies[f.Bodies[0]] = read(ctx, t, func(tx *stm.Tx) []byte { body, _ := r.Body(tx, f.Bodies[0]); return body })
 			}
 		}
@@ -95,7 +96,8 @@ func (c *crowd) exchange(ctx context.Context, t *testing.T, bodies map[chain.Has
 	lowest := uint64(math.MaxUint64)
 	for i, r := range c.replicas {
 		due := sides[i%2]
-		if c.heldUp[i] = append(c.heldUp[i], sides[1-i%2]...); !c.split {
+		c.heldUp[i] = append(c.heldUp[i], sides[1-i%2]...)
+		if !c.split {
 			due, c.heldUp[i] = append(c.heldUp[i], due...), nil
 		}
 		for batch := range slices.Chunk(due, 100) {
@@ -127,7 +129,8 @@ func TestCommitteesOfTwoHundredNodes(t *testing.T) {
 					require.Less(t, i, 400, "height %d is not reached", height)
 				}
 			}
-			if reach(1); long.On() {
+			reach(1)
+			if long.On() {
 				c.split = true
 				for range 100 {
 					c.exchange(ctx, t, bodies)

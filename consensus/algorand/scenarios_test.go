@@ -132,7 +132,8 @@ func TestReproposalNeedsABundle(t *testing.T) {
 			old, _ := p.block(0, "x")
 			again, _ := p.block(1, "")
 			again.Value = old.Value
-			if p.hear(append(p.bundleOf(0, next, value{}), p.proposalOf(1, again))...); bundled {
+			p.hear(append(p.bundleOf(0, next, value{}), p.proposalOf(1, again))...)
+			if bundled {
 				p.hear(p.bundleOf(0, late, old.Value)...)
 			}
 			p.Wait(time.Second)

@@ -62,7 +62,8 @@ func (q seeds) derive(period uint64, proposer consensus.ID, output chain.Hash) c
 
 // after returns the seeds of the round after the one that decides v.
 func (q seeds) after(v value) seeds {
-	if q.Recent[q.Round%seedLookback] = v.Seed; q.refreshes() {
+	q.Recent[q.Round%seedLookback] = v.Seed
+	if q.refreshes() {
 		q.Anchors[q.Round%seedLookback] = v.Body
 	}
 	q.Round++

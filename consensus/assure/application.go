@@ -122,7 +122,8 @@ func (a *application) Merge(_ context.Context, batches [][]byte) ([]byte, error)
 	for _, batch := range batches {
 		h, transactions := a.parse(batch)
 		merged.Nonce, merged.Invalid = crc32.Update(merged.Nonce, crc32.IEEETable, batch), merged.Invalid || h.Invalid
-		if all = append(all, transactions...); h.Wanted.Version > merged.Wanted.Version {
+		all = append(all, transactions...)
+		if h.Wanted.Version > merged.Wanted.Version {
 			merged.Wanted = h.Wanted
 		}
 	}
@@ -157,7 +158,8 @@ func (a *application) Apply(ctx context.Context, d consensus.Decided) (out conse
 	if a.state = a.after(d.Payload); a.state.Members != before.Members {
 		out.Members = s.members(a.state.Members.Nodes)
 	}
-	if out.State = a.state.digest(); s.Byzantine(a.node) {
+	out.State = a.state.digest()
+	if s.Byzantine(a.node) {
 		return out, nil
 	}
 	s.Fail(s.prove(d, out))

@@ -69,7 +69,8 @@ func batch(runs uint64, steps int, run func(seed uint64) *sim.Report) func(seed 
 		for i := uint64(0); i < runs && sum.Steps < steps && sum.Err == nil; i++ {
 			r := run(seed*runs + i)
 			sum.Hash, sum.Steps, sum.Elapsed = 31*sum.Hash+r.Hash, sum.Steps+r.Steps, sum.Elapsed+r.Elapsed
-			if sum.Faults["runs"]++; r.Err != nil {
+			sum.Faults["runs"]++
+			if r.Err != nil {
 				sum.Err = fmt.Errorf("run %d: %w", i, r.Err)
 			}
 		}

@@ -175,7 +175,8 @@ func (n *Network) Reach(ctx context.Context, height uint64, nodes ...int) error 
 			if r != nil && r.Height(tx) >= height {
 				return nil
 			}
-			if tx.Check(env.Reached(tx, deadline)); r != nil {
+			tx.Check(env.Reached(tx, deadline))
+			if r != nil {
 				why = r.Status(tx).Explain(nil)
 			}
 			others := each(n.nodes, func(m *machine) *host.Replica { return m.replica.Get(tx) })

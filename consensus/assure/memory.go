@@ -65,7 +65,8 @@ func (c Cluster) CheckMemory(m MemoryCheck) (usage MemoryUsage, _ error) {
 	run := memoryRun{MemoryCheck: m, before: liveHeap()}
 	report := sim.Run(1, func(ctx context.Context) error {
 		return c.Run(ctx, func(ctx context.Context, n *Network) (err error) {
-			if run.network = n; m.Heights > 0 {
+			run.network = n
+			if m.Heights > 0 {
 				usage.Deciding, err = run.deciding(ctx)
 			}
 			if err == nil && m.Outage > 0 {

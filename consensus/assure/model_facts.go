@@ -159,7 +159,8 @@ func (d decision) learned() host.Learned {
 func (h *factHost) receive(tx *rule.Tx, message any) {
 	switch m := message.(type) {
 	case host.Entered:
-		if h.within(tx, m.Round, h.rounds); m.Idle {
+		h.within(tx, m.Round, h.rounds)
+		if m.Idle {
 			h.ask(tx, request{"work", host.Validate{Token: m.Round, Height: m.Height}})
 		}
 	case host.Build:
@@ -244,7 +245,8 @@ func (h *factHost) decide(tx *rule.Tx, d decision) {
 	case known && !slices.Equal(ds[at].Bodies, d.Bodies):
 		h.fail(tx, agreement, "decides %v after %v", d, ds[at])
 	default:
-		if h.within(tx, d.Height, h.heights); !known {
+		h.within(tx, d.Height, h.heights)
+		if !known {
 			h.decided.Set(tx, slices.Insert(slices.Clone(ds), at, d))
 		}
 		if d.Height > h.applied(tx) && d.Height < h.unapplied { // applying the last would begin another

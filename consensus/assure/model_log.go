@@ -116,7 +116,8 @@ func (h *logHost) receive(tx *rule.Tx, message any) {
 			o.Changing = o.Changing && (e.Config == nil || len(e.Config.Outgoing) > 0)
 		}
 	case replog.Readable:
-		if o.Read = o.Leading; m.Index < m.ID/idIndex {
+		o.Read = o.Leading
+		if m.Index < m.ID/idIndex {
 			h.fail(tx, linearizability, "reads at index %d, and %d was committed before", m.Index, m.ID/idIndex)
 		}
 	case replog.Declined:

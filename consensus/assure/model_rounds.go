@@ -46,7 +46,8 @@ func walkRounds(ctx context.Context, out io.Writer, s host.Spec[anyState], o hos
 // are walked anyway, can be partitioned and omit nothing.
 func roundModels(all []host.Model[anyState], long bool) (models []host.Model[anyState]) {
 	for i, m := range all {
-		if m.Name = cmp.Or(m.Name, fmt.Sprint("model ", i)); long || !m.Long {
+		m.Name = cmp.Or(m.Name, fmt.Sprint("model ", i))
+		if long || !m.Long {
 			models = append(models, m)
 		}
 	}
@@ -61,7 +62,8 @@ func roundModels(all []host.Model[anyState], long bool) (models []host.Model[any
 	}
 	for i := range models {
 		m := &models[i]
-		if m.Omit, m.Steps = nil, max(m.Steps, roundStepsMin); long {
+		m.Omit, m.Steps = nil, max(m.Steps, roundStepsMin)
+		if long {
 			m.Steps *= longFactor
 		}
 	}
@@ -170,7 +172,8 @@ func (c *roundCheck) report(ctx context.Context) {
 		fmt.Fprintf(c.out, "%s: %s\n", what, name)
 		verdict.Note(ctx, extent, fmt.Sprintf("model %s: %s", name, what))
 	}
-	if note(verdict.Walked, line); r.CutOff > 0 {
+	note(verdict.Walked, line)
+	if r.CutOff > 0 {
 		note(verdict.CutOff, fmt.Sprintf("%d walks by rounds end at a limit of the model", r.CutOff))
 	}
 	if r.Waiting > 0 {
@@ -189,7 +192,8 @@ func (c *roundCheck) build(v variant) (*roundwalk.Model, error) {
 		s.Invariant, s.Lemmas = s.SwitchInvariant, nil
 	}
 	weighted := slices.ContainsFunc(s.Models, func(m host.Model[anyState]) bool { return m.Weights != nil })
-	if m.Weights = v.weights; v.weights != nil && !weighted {
+	m.Weights = v.weights
+	if v.weights != nil && !weighted {
 		s.Invariant, s.Lemmas = nil, nil
 	}
 	setup := &roundSetup{variant: v, upgraded: make([]bool, m.Members)}

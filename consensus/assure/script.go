@@ -62,7 +62,8 @@ func (s *script) Reach(goal func() bool, members ...rule.Peer) error {
 	return s.play(func() error {
 		here := slices.Clone(s.machine.State())
 		way, err := s.search(goal, members)
-		if s.machine.Load(here); err != nil {
+		s.machine.Load(here)
+		if err != nil {
 			return err
 		}
 		for _, l := range way {
@@ -113,7 +114,8 @@ func (s *script) steps(state []uint64) (labels []uint32) {
 // describe makes a step and returns its description.
 func (s *script) describe(l uint32) string {
 	told := s.machine.Tell(l)
-	if s.machine.Do(l); len(s.machine.Then()) > 0 {
+	s.machine.Do(l)
+	if len(s.machine.Then()) > 0 {
 		told += ", then " + strings.Join(s.machine.Then(), ", ")
 	}
 	return s.readable(told)
@@ -159,7 +161,8 @@ func (s *script) play(do func() error) (err error) {
 		}
 	}
 	steps := len(s.story)
-	if err = do(); len(s.story) > steps {
+	err = do()
+	if len(s.story) > steps {
 		s.past = append(s.past, do)
 	}
 	return err

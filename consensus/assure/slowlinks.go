@@ -80,7 +80,8 @@ func drawSlowNetwork(seed uint64) slowNetwork {
 // run passes the mean time of a measured height to judge.
 func (w slowNetwork) run(s Suite, seed uint64, pace consensus.Pacemaker, judge func(time.Duration) error) *sim.Report {
 	cluster := Cluster{Protocol: s.Protocol, Members: w.Members, Latency: w.Latency, Configure: func(node int, c *host.Config) {
-		if c.App = (slowApp{c.App.(*stopwatch), w}); s.Configure != nil {
+		c.App = (slowApp{c.App.(*stopwatch), w})
+		if s.Configure != nil {
 			s.Configure(node, c)
 		}
 		c.Pace = pace

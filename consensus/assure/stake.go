@@ -60,7 +60,8 @@ func (s Suite) checkInclusion(ctx context.Context) error {
 			if w.request == 3 && traits.Byzantine {
 				w.censor = w.makers[len(w.makers)-1]
 			}
-			if w.holders = n.all(); traits.TimesRequests || traits.Merges {
+			w.holders = n.all()
+			if traits.TimesRequests || traits.Merges {
 				w.holders = 1 << ((w.censor + 1 + env.Rand(ctx).IntN(len(w.online)-1)) % len(w.online))
 			}
 			if err := w.awaitInclusion(ctx); err != nil {

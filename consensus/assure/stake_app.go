@@ -83,7 +83,8 @@ func (*stakeApp) Merge(_ context.Context, batches [][]byte) ([]byte, error) {
 
 func (a *stakeApp) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {
 	w := a.world
-	if a.height = d.Height; len(d.Payload) < 2 {
+	a.height = d.Height
+	if len(d.Payload) < 2 {
 		return consensus.Outcome{}, fmt.Errorf("%w: nobody has proposed %x at height %d", ErrInvalid, d.Payload, d.Height)
 	}
 	if d.Height > uint64(len(w.makers)) {

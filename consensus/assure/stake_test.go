@@ -78,7 +78,8 @@ func TestStakeOraclesFindTheFaultsOfVersion0(t *testing.T) {
 func (w *stakeWorld) slowBlocks(ctx context.Context, n *Network, blocks int) (slow int, err error) {
 	for i := 0; i < blocks && err == nil; i++ {
 		began := env.Now(ctx)
-		if err = n.Reach(ctx, uint64(len(w.makers)+1), 1); env.Now(ctx).Sub(began) > timeout+timeout/8 {
+		err = n.Reach(ctx, uint64(len(w.makers)+1), 1)
+		if env.Now(ctx).Sub(began) > timeout+timeout/8 {
 			slow++
 		}
 	}

@@ -129,7 +129,8 @@ func TestImpossibleVersionsAreRefused(t *testing.T) {
 		r := &rollout{Assertions: require.New(t)}
 		err := r.runIdle(func(ctx context.Context) {
 			r.versions[0] = v
-			if r.NoError(r.network.Stop(ctx, 0)); r.network.Start(ctx, 0) == nil {
+			r.NoError(r.network.Stop(ctx, 0))
+			if r.network.Start(ctx, 0) == nil {
 				_ = env.Sleep(ctx, timeout) // the failure ends it
 			}
 		})
@@ -245,7 +246,8 @@ func TestSwitchDuringFaults(t *testing.T) {
 		for seed := range long.Seeds(1, 1000) {
 			asks := map[int]bool{0: true, 1: true}
 			runs := Suite{Protocol: p, PollBytes: snowman.Spec().PollBytes, Configure: func(node int, c *host.Config) {
-				if c.VoteFrom = max(c.VoteFrom, 1); asks[node] { // with VoteFrom, it does not found a network
+				c.VoteFrom = max(c.VoteFrom, 1)
+				if asks[node] { // with VoteFrom, it does not found a network
 					c.Versions.Ready = traits.Version
 				}
 				asks[node] = true

@@ -59,7 +59,8 @@ func (n *network) check(parent, h *chain.Header) error {
 func (n *network) forge(parent *chain.Header, slot chain.Slot) (made []*chain.Header) {
 	for _, s := range n.signers {
 		b, err := s.Forge(n.t.Context(), parent, slot, n.stake, func() []byte { return nil })
-		if require.NoError(n.t, err); b.Header != nil {
+		require.NoError(n.t, err)
+		if b.Header != nil {
 			require.NoError(n.t, n.check(parent, b.Header))
 			made = append(made, b.Header)
 		}

@@ -29,7 +29,8 @@ func ruleVote() rule.Rule[*state] {
 				tx.Given("has the history", s.dag.HasHistory(tx, v))
 		},
 		func(tx *rule.Tx, s *state, v *dag.Vertex) {
-			if s.votes.SendTo(tx, v.Author, positionOf(v), v.Digest); v.Author != s.dag.Epoch.Self {
+			s.votes.SendTo(tx, v.Author, positionOf(v), v.Digest)
+			if v.Author != s.dag.Epoch.Self {
 				s.votes.SendTo(tx, s.witness(v.Author), positionOf(v), v.Digest)
 			}
 		})
@@ -58,7 +59,8 @@ func ruleCertificate() rule.Rule[*state] {
 				tx.Given("has the history", s.dag.HasHistory(tx, v))
 		},
 		func(tx *rule.Tx, s *state, v *dag.Vertex) {
-			if s.dag.Accept(tx, *v); v.Author == s.dag.Epoch.Self {
+			s.dag.Accept(tx, *v)
+			if v.Author == s.dag.Epoch.Self {
 				s.votes.Attach(tx, positionOf(v), v.Digest)
 				s.votes.SendTo(tx, rule.All, positionOf(v), v.Digest)
 			}

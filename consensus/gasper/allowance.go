@@ -87,7 +87,8 @@ func (s *state) requestValidation(tx *rule.Tx, e entry, left []int64) bool {
 		}
 		payer = backings[i].Member
 	}
-	if e.Payer = author; !free && payer != s.setup.Self {
+	e.Payer = author
+	if !free && payer != s.setup.Self {
 		e.Payer, e.Charged = payer, true
 		left[payer] -= s.cost(&e)
 	}

@@ -14,7 +14,8 @@ func (e *entry) nextValidation(parent *entry) host.Validate {
 	v := host.Validate{Token: e.Request, Height: e.Height + 1 - e.Unchecked, Body: e.Body, Parent: parent.Body}
 	if len(e.Adopted) > 0 {
 		i := uint64(len(e.Adopted)) - e.Unchecked
-		if v.Body = e.Adopted[i]; i > 0 {
+		v.Body = e.Adopted[i]
+		if i > 0 {
 			v.Parent = e.Adopted[i-1]
 		}
 	}
@@ -41,7 +42,8 @@ func (s *state) checkBodies(tx *rule.Tx, e entry) {
 	if e.Status == imported && e.Height > s.tree.Get(tx).highest().Height {
 		s.grown.Set(tx, s.slot.Get(tx))
 	}
-	if s.tree.Set(tx, s.tree.Get(tx).with(e)); e.Status == imported {
+	s.tree.Set(tx, s.tree.Get(tx).with(e))
+	if e.Status == imported {
 		choice := s.choice.Get(tx)
 		choice.Add(s.pulledUp(&e), parent.Root)
 		s.reweigh(tx, choice)

@@ -86,7 +86,8 @@ func (c beaconChain) advance(from *entry, epoch uint64) beaconState {
 // the balances, so a block's unrealized checkpoints hold for all later epochs.
 func (c beaconChain) endEpoch(s beaconState, next checkpoint, hasBlock bool) beaconState {
 	after := beaconState{Previous: s.Current, Current: link{Source: s.Current.Source, Target: next}, Finalized: s.Finalized}
-	if after.Justification = s.Justification << 1 & 0b1111; hasBlock && s.epoch() > 1 {
+	after.Justification = s.Justification << 1 & 0b1111
+	if hasBlock && s.epoch() > 1 {
 		after = c.weigh(s, after)
 	}
 	after.Leak = c.processInactivity(s, after.Finalized != s.Finalized)
@@ -120,7 +121,8 @@ func (c beaconChain) weigh(s, after beaconState) beaconState {
 func (c beaconChain) justifies(l leak, attesters memberSet) bool {
 	var attesting, total consensus.Weight
 	for i, balance := range c.balances(l) {
-		if total += consensus.Weight(balance); attesters.has(rule.Peer(i)) {
+		total += consensus.Weight(balance)
+		if attesters.has(rule.Peer(i)) {
 			attesting += consensus.Weight(balance)
 		}
 	}

@@ -197,7 +197,8 @@ func (c beaconChain) inheritedBodies() (bodies []chain.Hash) {
 		if string(b.Body[:]) == c.setup.Notes[headNote] {
 			rank++
 		}
-		if ranks[b.Body] = rank; rank >= ranks[best] {
+		ranks[b.Body] = rank
+		if rank >= ranks[best] {
 			best = b.Body
 		}
 	}

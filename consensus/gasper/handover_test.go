@@ -149,7 +149,8 @@ func (replacing) EndsEpoch(payload []byte) bool                      { return pa
 
 func (a replacing) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {
 	out, err := a.App.Apply(ctx, d)
-	if *a.applied = d.Height; a.EndsEpoch(d.Payload) {
+	*a.applied = d.Height
+	if a.EndsEpoch(d.Payload) {
 		out.Members = []consensus.Member{{ID: assure.ID(2), Weight: 1}, {ID: assure.ID(3), Weight: 1}}
 	}
 	return out, err

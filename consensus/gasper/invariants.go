@@ -47,7 +47,8 @@ func (s *state) checkSigned(tx *rule.Tx, lastSlot uint64) (err error) {
 		if slices.ContainsFunc(earlier, func(b attestation) bool { return violatesCasper(a, b) || violatesCasper(b, a) }) {
 			return fmt.Errorf("%v is slashable for %v after %v", s.setup.Self, a, earlier)
 		}
-		if earlier = append(earlier, a); slot == s.slot.Get(tx) {
+		earlier = append(earlier, a)
+		if slot == s.slot.Get(tx) {
 			err = cmp.Or(err, s.checkAttestation(s.setup, vote{Author: s.setup.Self, Slot: slot, Value: a}))
 		}
 	}

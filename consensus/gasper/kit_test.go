@@ -25,7 +25,8 @@ import (
 func chainOf(c Config, n int, weights ...consensus.Weight) beaconChain {
 	members := make([]consensus.Member, n)
 	for i := range members {
-		if members[i] = (consensus.Member{ID: assure.ID(i), Weight: 1}); i < len(weights) {
+		members[i] = (consensus.Member{ID: assure.ID(i), Weight: 1})
+		if i < len(weights) {
 			members[i].Weight = weights[i]
 		}
 	}

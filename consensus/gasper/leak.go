@@ -64,7 +64,8 @@ func stakeIn(set *consensus.Set, member int) uint64 {
 func (c beaconChain) balances(l leak) []uint64 {
 	all := make([]uint64, c.setup.Members.Len())
 	for i := range all {
-		if all[i] = c.stake(i); i < len(l.Penalties) {
+		all[i] = c.stake(i)
+		if i < len(l.Penalties) {
 			all[i] -= l.Penalties[i].Lost
 		}
 	}

@@ -74,7 +74,8 @@ func rulePropose() rule.Rule[*state] {
 
 // proposeEmpty ends the draft of a slot that gets no payload.
 func (s *state) proposeEmpty(tx *rule.Tx, parent *entry, slot uint64) {
-	if s.draft.Set(tx, position{Slot: slot}); s.signed.Get(tx).allowsBlock(slot) && s.wantsEmpty(tx, parent) {
+	s.draft.Set(tx, position{Slot: slot})
+	if s.signed.Get(tx).allowsBlock(slot) && s.wantsEmpty(tx, parent) {
 		b, _ := s.child(parent, formEmpty, slot, s.recentVotes(tx))
 		s.propose(tx, b)
 	}

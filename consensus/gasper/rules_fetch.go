@@ -37,7 +37,8 @@ func (s *state) missingBlocks(tx *rule.Tx) (missing []root) {
 		seen[e.Root] = true
 	}
 	for _, b := range s.waitingBlocks(tx) {
-		if seen[b.root()] = true; mayLackParent(b, s.anchor(tx)) {
+		seen[b.root()] = true
+		if mayLackParent(b, s.anchor(tx)) {
 			missing = append(missing, b.Parent)
 		}
 	}
@@ -96,8 +97,10 @@ func (s *state) hasRoom(tx *rule.Tx, from rule.Peer, b block) bool {
 	used, total, rivals := 0, 0, 0
 	for _, f := range s.fetched.Get(tx) {
 		size := headerBytes + len(f.Block.Attestations)
-		if total += size; f.From == from {
-			if used += size; f.Block.Slot == b.Slot {
+		total += size
+		if f.From == from {
+			used += size
+			if f.Block.Slot == b.Slot {
 				rivals++
 			}
 		}

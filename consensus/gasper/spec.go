@@ -63,7 +63,8 @@ func models() []host.Model[*state] {
 	}
 	all = slices.Insert(all, 3, handoverModels()...)
 	for i := range all {
-		if all[i].Omit = []string{"blocks_by_root"}; len(all[i].Faulty) > 0 { // a model relays every block
+		all[i].Omit = []string{"blocks_by_root"}
+		if len(all[i].Faulty) > 0 { // a model relays every block
 			all[i].Moves = append(all[i].Moves, byzantineMove())
 		}
 	}

@@ -29,7 +29,8 @@ func (s beaconState) include(v vote, slot uint64) (beaconState, bool) {
 	if l == nil || v.Slot >= slot || v.Value.Source != l.Source || v.Value.Target != l.Target || l.Attesters.has(v.Author) {
 		return s, false
 	}
-	if attesters := l.Attesters.with(v.Author); l == &s.Current {
+	attesters := l.Attesters.with(v.Author)
+	if l == &s.Current {
 		s.Current.Attesters = attesters
 	} else {
 		s.Previous.Attesters = attesters
@@ -82,7 +83,8 @@ func (c beaconChain) examine(parent *entry, b block, admitted func(vote) bool) e
 	if !valid {
 		return entry{block: b, Root: b.root(), Status: invalid}
 	}
-	if e.Status, e.extent, e.Unchecked = deferred, parent.extent, b.Height-parent.Height; b.form() == formEmpty {
+	e.Status, e.extent, e.Unchecked = deferred, parent.extent, b.Height-parent.Height
+	if b.form() == formEmpty {
 		e.Empties++
 	}
 	return e

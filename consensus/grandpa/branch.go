@@ -49,7 +49,8 @@ func (b branch) height() uint64 { return b.After + uint64(b.Path.len()) }
 
 // String is the branch as traces and counterexamples show it.
 func (b branch) String() string {
-	if last := b.Path.last(); b.Path != "" {
+	last := b.Path.last()
+	if b.Path != "" {
 		return fmt.Sprintf("%x", last[:])
 	}
 	return fmt.Sprintf("final block %d", b.After)

@@ -82,10 +82,12 @@ func (dagShape) retain(proposals []*gate.Fact, held *bodies.Set, self int) ([]*g
 	for _, f := range proposals {
 		for _, hash := range f.Signed.Bodies {
 			b := held.Get(hash)
-			if wanted[hash] = b == nil || !b.Decided(); b == nil || b.Decided() {
+			wanted[hash] = b == nil || !b.Decided()
+			if b == nil || b.Decided() {
 				continue
 			}
-			if held.Need(hash); b.Author != self || f.Author == self {
+			held.Need(hash)
+			if b.Author != self || f.Author == self {
 				held.MarkNamed(b)
 			}
 		}

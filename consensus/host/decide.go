@@ -185,7 +185,8 @@ func (c *decider) countVoucher(member int, raw []byte) {
 		c.vouchers = consensus.NewTally[chain.Hash](c.log.Tip().Members())
 	}
 	hash := chain.HashOf(raw)
-	if c.vouchers.Add(member, hash); c.vouchers.For(hash) >= c.witness {
+	c.vouchers.Add(member, hash)
+	if c.vouchers.For(hash) >= c.witness {
 		d.Learned, c.next = true, d
 		c.replan.raise()
 	}

@@ -40,7 +40,8 @@ func (r *replica) Decision(ctx context.Context, height uint64) ([]byte, error) {
 }
 
 func (r *replica) Proof(ctx context.Context, height uint64) ([]byte, error) {
-	if space := r.stored.Space; r.stored.Archive != nil {
+	space := r.stored.Space
+	if r.stored.Archive != nil {
 		if proof, err := space.Get(space.Key(records.Proofs, height)); err == nil {
 			return proof, nil
 		}

@@ -173,13 +173,15 @@ func (k *FactKind[S, V]) erased() *poolKind {
 	if a.Check != nil {
 		e.check = func(at Epoch, f wire.Fact) error { return a.Check(at, k.typed(f)) }
 	}
-	if e.Lazy = a.Lazy; a.Bodies != nil {
+	e.Lazy = a.Lazy
+	if a.Bodies != nil {
 		e.Bodies = func(f wire.Fact) []chain.Hash { return a.Bodies(f.Slot.(S), f.Value.(V)) }
 	}
 	if a.Links != nil {
 		e.links = func(at Epoch, f wire.Fact) Links { return a.Links(at, k.typed(f)) }
 	}
-	if e.FactsMax = a.FactsMax; a.Votes != nil {
+	e.FactsMax = a.FactsMax
+	if a.Votes != nil {
 		e.Votes = func(f wire.Fact) gate.Citation { return a.Votes(k.typed(f)).key() }
 	}
 	if a.Checked != nil {

@@ -71,7 +71,8 @@ func (l *fixedLog) reportLeaders(ctx context.Context, members roster.Roster) err
 			return err
 		}
 		e := Event{Kind: EventRound, Height: l.core.Applied.Load(ctx), Round: now.Term}
-		if last = now; now.Known {
+		last = now
+		if now.Known {
 			e.Member = members.ID(now.Leader)
 		}
 		l.config.Events.Emit(ctx, e)

@@ -80,7 +80,8 @@ func (mon *logMonitor) tick(ctx context.Context) error {
 			if applied := mon.core.Applied.Get(tx); applied != a.applied || mon.idle(tx) || a.since.IsZero() {
 				a.applied, a.since, a.stuck = applied, env.Time(tx), 0
 			}
-			if mon.activity.Set(tx, a); a.stuck != logStalledTicks {
+			mon.activity.Set(tx, a)
+			if a.stuck != logStalledTicks {
 				return nil
 			}
 			return &Event{Kind: EventStalled, Epoch: logEpoch(mon.membership.roster(tx)), Height: a.applied + 1, Round: mon.core.Leadership.Get(tx).Term}
@@ -123,11 +124,13 @@ func (mon *logMonitor) status(tx *stm.Tx) Status {
 	for i, m := range r.Members {
 		member, detail := consensus.Member{ID: m.ID}, LogMemberStatus{Meta: m.Meta, Learner: !r.Config.Has(m.Number)}
 		if !detail.Learner {
-			if member.Weight = 1; !heard(m.ID) {
+			member.Weight = 1
+			if !heard(m.ID) {
 				s.Missing = append(s.Missing, i)
 			}
 		}
-		if detail.Match = last; leads && m.ID != mon.config.Self {
+		detail.Match = last
+		if leads && m.ID != mon.config.Self {
 			detail.Match, detail.CatchingUp = min(matchIndex(tx, mon.core, m.Number), last), mon.readers.serves(tx, m.Number)
 			detail.Lag = last - detail.Match
 		}

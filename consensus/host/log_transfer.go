@@ -61,7 +61,8 @@ func (f *logFetcher) fetch(ctx context.Context, ask AskSnapshot) error {
 		return errors.Join(setVar(ctx, f.failure, err.Error()), setVar(ctx, f.missed, wanted.Index), env.Sleep(ctx, f.config.Log.Heartbeat))
 	}
 	err = app.exclusive(ctx, nil, func() error { return app.install(ctx, stored) })
-	if stored.Release(ctx); err != nil || app.durable == nil {
+	stored.Release(ctx)
+	if err != nil || app.durable == nil {
 		return err
 	}
 	return app.exclusive(ctx, nil, func() error { return app.dropInstalled(ctx, stored.Index) })

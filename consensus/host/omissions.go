@@ -56,7 +56,8 @@ func (o *omissions) sent(message any, applied uint64) {
 	case Entered:
 		o.note(m.Idle && !o.takes.work && !o.traits.Gadget, "a rule that takes host.Work") // Selected wakes a gadget
 		if m.View != o.view {
-			if o.rounds++; m.Leader == int(o.self) {
+			o.rounds++
+			if m.Leader == int(o.self) {
 				o.led++
 			}
 		}

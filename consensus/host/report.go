@@ -100,7 +100,8 @@ func (r *reporter) decided(ctx context.Context, d *decisions.Decision) {
 	for i := range r.DAG {
 		r.DAG[i].markOrdered(d)
 	}
-	if r.Stats.Decided++; d.Learned {
+	r.Stats.Decided++
+	if d.Learned {
 		r.Stats.Learned++
 	}
 }

@@ -153,7 +153,8 @@ func (t *requestTimer) run(ctx context.Context) error {
 		for i := 0; i < len(received) && err == nil; i++ {
 			err = t.pool.AddRequest(ctx, received[i].to, received[i].raw)
 		}
-		if now := env.Now(ctx); err == nil && due {
+		now := env.Now(ctx)
+		if err == nil && due {
 			checkAt, err = now.Add(min(t.config.Requests.Forward, checkPauseMax)), t.check(ctx, now)
 		}
 		if err != nil {
@@ -222,7 +223,8 @@ func (t *requestTimer) check(ctx context.Context, now time.Time) error {
 				return err
 			}
 		case late >= limits.Complain || censored: // a complaint succeeds only if others time the request too
-			if overdue = true; now.Sub(r.broadcastAt) >= limits.Complain+transfer {
+			overdue = true
+			if now.Sub(r.broadcastAt) >= limits.Complain+transfer {
 				r.broadcastAt, letters = now, t.forward(letters, request, l.members.Members()...)
 			}
 		case (late >= 0 || passedOver) && r.sentTo != l.leader:

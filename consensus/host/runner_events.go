@@ -103,11 +103,13 @@ func (h *runner) enter(ctx context.Context, e Entered) error {
 	}
 	now := env.Now(ctx)
 	was := h.pacer.enter(e, now)
-	if h.report.entered(e); was.Idle && !e.Idle {
+	h.report.entered(e)
+	if was.Idle && !e.Idle {
 		h.report.Since = now
 		h.stall.reset(now)
 	}
-	if h.gate.Reach(gate.View(e.View)); e.View == was.View {
+	h.gate.Reach(gate.View(e.View))
+	if e.View == was.View {
 		return nil
 	}
 	h.epoch.Entered = e.View
@@ -180,7 +182,8 @@ func (h *runner) planApply(ctx context.Context) error {
 	if d == nil {
 		return err
 	}
-	if h.gate.SetCatchingUp(true); !h.task.free() {
+	h.gate.SetCatchingUp(true)
+	if !h.task.free() {
 		return nil
 	}
 	before := h.log.Tip()
@@ -247,7 +250,8 @@ func (h *runner) end(ctx context.Context, handsOver bool) {
 	h.rules.drop(h.rules.len())
 	h.gate.Clear()
 	h.report.endEpoch()
-	if base := h.log.Tip().Base(); handsOver {
+	base := h.log.Tip().Base()
+	if handsOver {
 		h.report.discarded(ctx, h.bodies.HandOver(base))
 	} else {
 		h.report.discarded(ctx, h.bodies.Reset(base))

@@ -39,7 +39,8 @@ func readLegacySnapshot(space records.Space, first decisions.Tip) (at decisions.
 	if err == nil {
 		at, err = decisions.DecodeTip(stored.Tip)
 	}
-	if s = (consensus.Snapshot{Height: at.Height, State: stored.State, Data: stored.Data}); err != nil || !inParts {
+	s = (consensus.Snapshot{Height: at.Height, State: stored.State, Data: stored.Data})
+	if err != nil || !inParts {
 		return at, s, err
 	}
 	var parts [][]byte

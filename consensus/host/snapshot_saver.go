@@ -136,7 +136,8 @@ func (s *snapshotSaver) save(ctx context.Context, at decisions.Tip, meta []byte,
 	}
 	if errors.Is(err, ErrSnapshotDeferred) {
 		s.change(ctx, func(state saveState) saveState {
-			if state.busy, state.deferred = false, (&deferredSave{at.Height, err}); state.wanted <= at.Height {
+			state.busy, state.deferred = false, (&deferredSave{at.Height, err})
+			if state.wanted <= at.Height {
 				state.wanted = 0
 			}
 			return state

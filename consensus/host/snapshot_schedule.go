@@ -99,7 +99,8 @@ func (s *snapshotSchedule) planHeight(ctx context.Context, height uint64) error 
 	if s.saver.shared == nil || s.onDemand || height%s.saver.every != 0 {
 		return nil
 	}
-	if s.shortenStride(env.Now(ctx)); height%s.stride != 0 || !s.canShare() {
+	s.shortenStride(env.Now(ctx))
+	if height%s.stride != 0 || !s.canShare() {
 		return nil
 	}
 	if s.state.busy {

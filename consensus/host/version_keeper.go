@@ -54,7 +54,8 @@ func (k *versionKeeper) load(ctx context.Context, tips storedTips) error {
 	if stored.Running > v.Supported {
 		return fmt.Errorf("%w: the store has switched to version %d of the rules, and this program and its Versions.Ceiling allow %d", ErrConfig, stored.Running, v.Supported)
 	}
-	if v.Ready = min(max(stored.Ready, c.Ready, v.Running), v.Supported); k.founds(tips) {
+	v.Ready = min(max(stored.Ready, c.Ready, v.Running), v.Supported)
+	if k.founds(tips) {
 		v.Ready = max(v.Ready, min(v.Supported, k.traits.foundingVersion()))
 	}
 	if members := tips.last.Members(); members != nil { // it may be a quorum by itself
@@ -90,7 +91,8 @@ func (k *versionKeeper) save(ctx context.Context, v transport.Versions, statemen
 		b.Put(k.space.Key(records.Statements), statements)
 	}
 	raw, err := chain.Marshal(storedVersions{Running: v.Running, Ready: v.Ready})
-	if b.Put(k.space.Key(records.Versions), raw); err == nil && v.Running > 0 {
+	b.Put(k.space.Key(records.Versions), raw)
+	if err == nil && v.Running > 0 {
 		err = decisions.Mark(k.space, b)
 	}
 	if err == nil {
@@ -155,7 +157,8 @@ func (k *versionKeeper) next(tx *stm.Tx, own transport.Versions, members *consen
 			if v.Ready < version || v.Epoch > own.Epoch && v.Epoch > k.epoch.Get(tx) {
 				continue
 			}
-			if ready += m.Weight; v.Running >= version {
+			ready += m.Weight
+			if v.Running >= version {
 				running += m.Weight
 			}
 		}
@@ -182,7 +185,8 @@ func (k *versionKeeper) status(tx *stm.Tx) *VersionStatus {
 	s := &VersionStatus{Running: own.Running, Ready: own.Ready, Supported: own.Supported}
 	for i := range members.Len() {
 		v := k.of(tx, own, members.At(i).ID)
-		if s.Seen = max(s.Seen, v.Running); own.Running < own.Supported && v.Supported < own.Supported {
+		s.Seen = max(s.Seen, v.Running)
+		if own.Running < own.Supported && v.Supported < own.Supported {
 			s.Unsupported = append(s.Unsupported, i)
 			if v.Supported == 0 {
 				s.Silent = append(s.Silent, i)

@@ -15,7 +15,8 @@ import (
 func (d *factDriver) status(tx *stm.Tx) Status {
 	s, set := d.gossip.progress.Get(tx), d.members(tx)
 	s.Waiting = cmp.Or(d.exchange.waiting.Get(tx), s.Waiting)
-	if s.Height = d.height(tx); set == nil {
+	s.Height = d.height(tx)
+	if set == nil {
 		return s
 	}
 	s.Rules = d.versions.status(tx)

@@ -90,7 +90,8 @@ func (s *state) deriveKey(transcript threshold.Sharing) (h heldKey) {
 	for _, m := range s.epoch.Members.Members() {
 		h.shares = append(h.shares, key.Committee.sharesOf(m.ID))
 	}
-	if h.threshold = int(key.Committee.Threshold); s.epoch.Voting() && len(h.shares[s.epoch.Self]) > 0 {
+	h.threshold = int(key.Committee.Threshold)
+	if s.epoch.Voting() && len(h.shares[s.epoch.Self]) > 0 {
 		h.sign = s.member(s.epoch, key.Committee).Signer(key.Sum)
 	}
 	return h

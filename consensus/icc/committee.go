@@ -36,7 +36,8 @@ const (
 // committee has as few as keep the key from any members with less than a quarter of the weight.
 func committeeOf(e host.Epoch, weighted bool) committee {
 	c := allot(e, func(consensus.Weight) uint64 { return 1 })
-	if c.Context = e.Digest(); !weighted {
+	c.Context = e.Digest()
+	if !weighted {
 		return c
 	}
 	context, total, n := chain.HashOf(append([]byte("synod/icc/weighted/1"), c.Context[:]...)), e.Members.Total(), e.Members.Len()
@@ -124,7 +125,8 @@ func (c committee) sharesOf(id consensus.ID) (shares []int) {
 func (p *protocol) member(e host.Epoch, c committee) threshold.Member {
 	m := threshold.Member{Group: threshold.Group{Scheme: p.scheme, Members: len(c.Holders), Threshold: int(c.Threshold)}, Self: len(c.Holders)}
 	for i, h := range c.Holders {
-		if m.Owners = append(m.Owners, slices.Repeat([]int{i}, int(h.Shares))...); e.Voting() && h.ID == e.Members.At(int(e.Self)).ID {
+		m.Owners = append(m.Owners, slices.Repeat([]int{i}, int(h.Shares))...)
+		if e.Voting() && h.ID == e.Members.At(int(e.Self)).ID {
 			m.Self = i
 		}
 	}

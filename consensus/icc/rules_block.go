@@ -113,7 +113,8 @@ func ruleNotary() rule.Rule[*state] {
 				tx.Given("no better block", !s.outranked(tx, c.Block.Rank))
 		},
 		func(tx *rule.Tx, s *state, c candidate) {
-			if mark := retryMark(c.Block.Height); c.Block.Maker >= s.members {
+			mark := retryMark(c.Block.Height)
+			if c.Block.Maker >= s.members {
 				s.notarizations.Say(tx, mark.origin, mark)
 			}
 			s.notarizations.Say(tx, c.Block.origin, c.Block)

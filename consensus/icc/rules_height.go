@@ -26,7 +26,8 @@ func (s *state) enter(tx *rule.Tx, tip block) {
 	s.attempt.Set(tx, attempt{})
 	s.building.Set(tx, false)
 	s.candidates.Set(tx, nil)
-	if s.turn.Set(tx, turn{Leader: -1}); !tip.Active {
+	s.turn.Set(tx, turn{Leader: -1})
+	if !tip.Active {
 		s.rankBy(tx, "")
 	}
 	s.armTimer(tx)

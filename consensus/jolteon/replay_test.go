@@ -126,7 +126,8 @@ func (r *replay) block(parent block, round uint64) block {
 // post gives a member one message, and then the host's answers.
 func (r *replay) post(member rule.Peer, message any) {
 	for r.answers = []any{message}; len(r.answers) > 0; r.answers = r.answers[1:] {
-		if r.turn(member, r.answers[0]); r.stalled {
+		r.turn(member, r.answers[0])
+		if r.stalled {
 			return
 		}
 	}

@@ -86,7 +86,8 @@ func (s *server) noteFetch(tx *rule.Tx, m fetchRequest, r replica) {
 	if !m.Answered {
 		return
 	}
-	if s.support.Set(tx, tx.From(), true); s.hasMajority(tx) {
+	s.support.Set(tx, tx.From(), true)
+	if s.hasMajority(tx) {
 		s.support.Clear(tx)
 		s.resetTimeout(tx)
 	}

@@ -15,7 +15,8 @@ func transitionRules() []rule.Rule[*server] {
 			return tx.Given("the epoch is later", m.head().Epoch > s.epoch(tx))
 		}, func(tx *rule.Tx, s *server, m message) {
 			electing := s.is(tx, unattached, prospective, candidate, resigned)
-			if s.enter(tx, unattached, quorumState{m.head().Epoch, nobody, nobody}); !electing {
+			s.enter(tx, unattached, quorumState{m.head().Epoch, nobody, nobody})
+			if !electing {
 				s.resetTimeout(tx)
 			}
 		}).Keep(),

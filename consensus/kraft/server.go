@@ -91,7 +91,8 @@ func (s *server) is(tx *rule.Tx, states ...state) bool {
 func (s *server) epoch(tx *rule.Tx) uint64 { return s.quorum.Get(tx).Epoch }
 
 func (s *server) header(tx *rule.Tx) header {
-	if q := s.quorum.Get(tx); s.is(tx, leader) || s.answered.Get(tx) {
+	q := s.quorum.Get(tx)
+	if s.is(tx, leader) || s.answered.Get(tx) {
 		return header{q.Epoch, q.Leader}
 	}
 	return header{s.epoch(tx), nobody}

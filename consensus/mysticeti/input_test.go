@@ -59,7 +59,8 @@ func TestLargeHistoryIsSplit(t *testing.T) {
 	var g dag.Graph
 	for _, h := range dagtest.Parse("abcd; abcd") {
 		v := dag.NewVertex(h)
-		if v.Bytes = 10 << 20; v.Author == 0 {
+		v.Bytes = 10 << 20
+		if v.Author == 0 {
 			v.Bytes = host.BodyBytesMax
 		}
 		g = g.With(v)

@@ -32,7 +32,8 @@ func newModel(t *testing.T, p Params, weights ...uint64) *model {
 // extend returns a validator's block if it leads the slot, and otherwise parent.
 func (m *model) extend(validator int, parent *chain.Header, slot chain.Slot) *chain.Header {
 	var p proof
-	if _, _ = m.random.Read(p.ticket.output[:]); !p.ticket.wins(m.thresholds[validator]) {
+	_, _ = m.random.Read(p.ticket.output[:])
+	if !p.ticket.wins(m.thresholds[validator]) {
 		return parent
 	}
 	return unsigned(parent.BlockNo()+1, slot, p)

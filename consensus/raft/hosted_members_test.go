@@ -99,7 +99,8 @@ func TestReplacementsOutlastTheServerNumbers(t *testing.T) {
 	long.SkipUnlessWide(t)
 	for _, changes := range []host.VoterChanges{host.JointChanges, host.SingleChanges} {
 		p, replacements := Protocol(), ServersMax+3
-		if p.Changes = changes; changes == host.SingleChanges {
+		p.Changes = changes
+		if changes == host.SingleChanges {
 			p.Numbers, replacements = 4, 9
 		}
 		hostedWith(t, p, false, func(c *hostedCluster, l *hostedNode, _ []*hostedNode) {

@@ -24,7 +24,8 @@ func TestSnapshotIsSentOnceUnderLoadAndAcrossARestart(t *testing.T) {
 		var promoted, restarted bool
 		c.spawn(func() { c.NoError(l.change(adding(d, false))); promoted = true })
 		c.until("the promotion", func() bool {
-			if l.write(1); !restarted && d.status().Log.ReceivedBytes > size/2 {
+			l.write(1)
+			if !restarted && d.status().Log.ReceivedBytes > size/2 {
 				c.True(l.status().Log.Members[1].CatchingUp)
 				d.stop().start()
 				restarted = true

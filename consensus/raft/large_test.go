@@ -15,7 +15,8 @@ func (s *testServer) chunkedBytes(remove bool) (n int) {
 	c.NoError(err)
 	for e, err := range st.Scan([]byte("rule/raft."), []byte("rule/raft/")) {
 		c.NoError(err)
-		if n += len(e.Value); remove {
+		n += len(e.Value)
+		if remove {
 			b.Delete(e.Key)
 		}
 	}

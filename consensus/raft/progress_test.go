@@ -26,7 +26,8 @@ func TestCatchingUpCostsAboutItsSize(t *testing.T) {
 			config.EntryBytes, config.MessageBytes = size/16, size/16
 			script(t, 3, config, func(c *testCluster, s []*testServer) {
 				s[2].stop()
-				if c.padding = size; x.snapshot {
+				c.padding = size
+				if x.snapshot {
 					s[0].write(25, 1)
 				} else {
 					s[0].write(16, size/16)
@@ -34,7 +35,8 @@ func TestCatchingUpCostsAboutItsSize(t *testing.T) {
 				c.wait(time.Second)
 				s[2].bytes, s[2].perByte = 0, 2*time.Microsecond
 				c.drop = func(_, to rule.Peer, _ any) bool { return to == 2 && x.loseEvery > 0 && s[2].messages%x.loseEvery == 0 }
-				if s[2].start(); x.needed {
+				s[2].start()
+				if x.needed {
 					s[1].stop()
 				}
 				for range 150 {

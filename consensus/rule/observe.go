@@ -74,7 +74,8 @@ func (m *module) waitOf(a *armed, i int) (w ruletap.Wait) {
 		tx.watch()
 	}}
 	defer func() { tx.probe, tx.watching = nil, false }()
-	if tx.watch(); a.when(tx, i) || tx.probe.blocked == "" {
+	tx.watch()
+	if a.when(tx, i) || tx.probe.blocked == "" {
 		return ruletap.Wait{}
 	}
 	w.Rule, w.Held, w.Condition = a.name, w.Held[:len(w.Held)-1], tx.probe.blocked

@@ -100,7 +100,8 @@ func (m *module) attach() {
 			peers = append(peers, msg.To)
 		}
 	}
-	if slices.Sort(peers); slices.Contains(peers, All) {
+	slices.Sort(peers)
+	if slices.Contains(peers, All) {
 		peers = []Peer{All}
 	}
 	var facts []Message

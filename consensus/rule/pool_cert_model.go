@@ -86,7 +86,8 @@ func (p *modelPool) modelPersist(tx *Tx, slot slotID, v valueID) {
 		return
 	}
 	p.eachFact(tx, slot, v, func(r *row, e *entry) {
-		if p.relay(tx, r, e); p.sp.view != nil && p.sp.rank(&e.receipt) != 0 {
+		p.relay(tx, r, e)
+		if p.sp.view != nil && p.sp.rank(&e.receipt) != 0 {
 			p.sp.setMark(&e.persisted, markOffered)
 		}
 	})

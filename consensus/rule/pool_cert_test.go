@@ -70,7 +70,8 @@ func TestModelKeepsPersistedFacts(t *testing.T) {
 		table := voting(2, rule.Upon("lock", func(tx *rule.Tx, p *votes) bool {
 			return tx.Given("certified", !sent(tx, p, lock) && p.Has(tx, 1, vote, 0))
 		}, func(tx *rule.Tx, p *votes) {
-			if p.Say(tx, lock, 0); persist {
+			p.Say(tx, lock, 0)
+			if persist {
 				p.Persist(tx, vote, 0)
 			}
 		}), rule.Upon("miss", func(tx *rule.Tx, p *votes) bool {

@@ -167,7 +167,8 @@ func (p *modelPool) turnEnded(tx *Tx) bool {
 	}
 	ended := now.flip(true, 0.8)
 	if now.records() {
-		if p.floorStep = now.step; ended {
+		p.floorStep = now.step
+		if ended {
 			p.endTurn()
 		}
 	}

@@ -23,7 +23,8 @@ func (p *modelPool) modelQuorums(vs []valueID, tx *Tx, slot slotID, weight uint6
 	}
 	facts, free := make([]*entry, 0, 16), uint64(0)
 	for a, unlisted := range p.dense.unlisted {
-		if facts = p.existing(facts, tx, r, a); unlisted {
+		facts = p.existing(facts, tx, r, a)
+		if unlisted {
 			free += p.weight(Peer(a), slot)
 		}
 	}
@@ -54,7 +55,8 @@ func (p *modelPool) quorumArrived(r *row, es []*entry, weight uint64) bool {
 	}
 	have, open, undecided := uint64(0), uint64(0), es[:0]
 	for _, e := range es {
-		if w := p.weight(e.author, r.slot); e.author == p.sp.self || p.sp.rank(&e.receipt) != 0 {
+		w := p.weight(e.author, r.slot)
+		if e.author == p.sp.self || p.sp.rank(&e.receipt) != 0 {
 			have += w
 		} else if e.absent != now.instant {
 			open, undecided = open+w, append(undecided, e)

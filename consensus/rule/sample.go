@@ -137,11 +137,13 @@ func (m *machine) samplePass(random *rand.Rand) (uint32, bool) {
 func (m *machine) sampleStep(l uint32, random *rand.Rand) (uint32, bool) {
 	now, s := &m.vec.now, &m.sampler
 	pi, ri, id := parts(l)
-	if now.expiry = rareWeight * s.turn; ri == doTurn {
+	now.expiry = rareWeight * s.turn
+	if ri == doTurn {
 		now.expiry = 0.4
 	}
 	if ri == doHear {
-		if s.tried[id] |= 1 << pi; random.Float64() < lossRate {
+		s.tried[id] |= 1 << pi
+		if random.Float64() < lossRate {
 			return 0, false
 		}
 	}

@@ -237,7 +237,8 @@ func (m *machine) require(ri int, fired *clause) {
 		m.pre = append(m.pre[:0], m.vec.state()...)
 	}
 	for _, c := range fired.pre {
-		if m.observer.from = m.tx.from; !c.ok(&m.observer, &m.observer) {
+		m.observer.from = m.tx.from
+		if !c.ok(&m.observer, &m.observer) {
 			m.err = fmt.Errorf("%s requires %s", r.name, c.name)
 		}
 	}

@@ -63,7 +63,8 @@ func (t *Timer) in(tx *Tx, asked phases) bool {
 	if vec.now.steered != nil {
 		p = 0
 	} else if tx.resting {
-		if p = vec.now.expiry; t.model.duration > vec.now.horizon {
+		p = vec.now.expiry
+		if t.model.duration > vec.now.horizon {
 			p *= rareWeight
 		}
 	}

@@ -27,7 +27,8 @@ func (m *machine) Begin() {
 	if m.chose {
 		m.vec.caveats.Unsound = errors.New("a rule calls Choose on a message from World.Start; choose in a rule about state")
 	}
-	if m.started = slices.Clone(m.vec.state()); !m.world.Turns {
+	m.started = slices.Clone(m.vec.state())
+	if !m.world.Turns {
 		return
 	}
 	m.eager, m.chose = 0, false
@@ -128,7 +129,8 @@ func (m *machine) follows(pi, ri int) (fired bool) {
 		if !m.holds(pi, ri, i) {
 			continue
 		}
-		if fired = true; len(m.then) == restMax {
+		fired = true
+		if len(m.then) == restMax {
 			m.err = fmt.Errorf("%s fires for ever", m.world.Table.Rules[ri].name)
 		}
 		m.then = append(m.then, ri)

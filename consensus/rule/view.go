@@ -127,7 +127,8 @@ func (p *modelPool) modelOwn(tx *Tx, slot slotID) (v valueID, ok bool) {
 		if e := p.dense.said(tx, r, p.sp.self); e != nil {
 			return e.value, true
 		}
-		if own := r.facts[p.sp.self]; !tx.acting {
+		own := r.facts[p.sp.self]
+		if !tx.acting {
 			if i := slices.IndexFunc(own, p.hasLost); i >= 0 {
 				return own[i].value, true
 			}
@@ -225,7 +226,8 @@ func (p *modelPool) modelValues(vs []valueID, tx *Tx, slot slotID) []valueID {
 		}
 		for _, e := range r.facts[a] {
 			if !unlisted && p.exists(tx, r, e) {
-				if facts = append(facts, e); !slices.Contains(values, e.first) {
+				facts = append(facts, e)
+				if !slices.Contains(values, e.first) {
 					values = append(values, e.first)
 				}
 			}

@@ -74,7 +74,8 @@ func (ws watchers) subscribe(w *watcher, topics []topic) {
 	w.links = slices.Grow(w.links[:0], len(topics))[:len(topics)]
 	for i, t := range topics {
 		s := &w.links[i]
-		if *s = (subscription{topic: t, watcher: w, next: ws[t]}); s.next != nil {
+		*s = (subscription{topic: t, watcher: w, next: ws[t]})
+		if s.next != nil {
 			s.next.prev = s
 		}
 		ws[t] = s

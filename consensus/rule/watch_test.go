@@ -90,7 +90,8 @@ func TestNoChangeOfAPoolIsMissed(t *testing.T) {
 		m := open(t, voting(4, rules...), rule.Wiring{})
 		vote := func() ballot { return ballot{Author: rule.Peer(r.IntN(4)), Slot: r.IntN(8), Value: r.IntN(3)} }
 		for step := range 30 {
-			if s := r.IntN(8); step%8 == 7 {
+			s := r.IntN(8)
+			if step%8 == 7 {
 				settle(t, m, func(tx *rule.Tx, p *votes) { p.Floor(tx, s/2) })
 			} else if step%4 == 1 {
 				settle(t, m, func(tx *rule.Tx, p *votes) { p.Say(tx, s, 1) })

@@ -156,12 +156,14 @@ func ruleRecordPoll() rule.Rule[*state] {
 			t, b := s.tree(tx), s.batch.Get(tx)
 			votes, _ := s.votes(tx, sample)
 			accepted := t.RecordPoll(votes)
-			if s.accept(tx, t, accepted...); len(accepted)+len(t.streaks) > 0 || t.Processing() == 0 {
+			s.accept(tx, t, accepted...)
+			if len(accepted)+len(t.streaks) > 0 || t.Processing() == 0 {
 				b.Fruitless = 0
 			}
 			if b.Polls = b.Polls[1:]; len(b.Polls) == 0 {
 				b.Answers, b.Overdue = nil, false
-				if s.queryTimer.Stop(tx); b.Fruitless > 1 {
+				s.queryTimer.Stop(tx)
+				if b.Fruitless > 1 {
 					s.pauseTimer.Arm(tx, s.timeout/pauseFraction*time.Duration(b.Fruitless))
 				}
 			}

@@ -102,7 +102,8 @@ func (s *state) tree(tx *rule.Tx) *Tree {
 // setTree writes to the disk only if more than the confidence has changed.
 func (s *state) setTree(tx *rule.Tx, t *Tree) {
 	was := s.branches.Get(tx)
-	if s.streaks.Set(tx, t.streaks); was.root == t.root && was.final == t.final && slices.Equal(was.blocks, t.blocks) {
+	s.streaks.Set(tx, t.streaks)
+	if was.root == t.root && was.final == t.final && slices.Equal(was.blocks, t.blocks) {
 		return
 	}
 	s.branches.Set(tx, t.branches)

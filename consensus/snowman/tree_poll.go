@@ -35,7 +35,8 @@ func (t *Tree) RecordPoll(votes []Vote) (accepted []chain.Hash) {
 	unchanged := t.prefer(t.longestPrefix(voted, p.AlphaPreference))
 	_, confident := t.longestPrefix(voted, p.AlphaConfidence)
 	before := t.streaks[:min(len(t.streaks), p.Beta-1)]
-	if t.streaks = nil; confident > 0 {
+	t.streaks = nil
+	if confident > 0 {
 		t.streaks = append(make([]int, 0, len(before)+1), confident)
 		for _, length := range before {
 			t.streaks = append(t.streaks, min(length, confident, unchanged))

@@ -135,7 +135,8 @@ func TestLoweringKeepLeavesWhatARestartNeeds(t *testing.T) {
 		}
 		r.Equal(5, r.keys(keyDecision))
 		for h, want := range []error{0: ErrNotDecided, 1: ErrPruned, 10: ErrPruned, 16: ErrNotDecided} {
-			if _, err := r.replica.LoadDecision(r.ctx, Height(h)); want != nil || h > 10 {
+			_, err := r.replica.LoadDecision(r.ctx, Height(h))
+			if want != nil || h > 10 {
 				r.ErrorIs(err, want, h)
 			}
 		}

@@ -88,7 +88,8 @@ func locksHold(tx *rule.Tx, ms []*machine) error {
 				return fmt.Errorf("%v prevotes against its precommit for %v in round %d, without a newer polka", m.self, lock, r)
 			}
 			if v := m.ownVote(tx, r, Precommit); v != (Value{}) {
-				if lock = (choice{v, r}); !backed(tx, m, r, Prevote, v) {
+				lock = (choice{v, r})
+				if !backed(tx, m, r, Prevote, v) {
 					return fmt.Errorf("%v precommits %v without a polka", m.self, lock)
 				}
 			}

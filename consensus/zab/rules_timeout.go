@@ -43,7 +43,8 @@ func timeoutRules() []rule.Rule[*server] {
 				l.Heard = false
 				s.learners.Set(tx, p, l)
 			}
-			if s.resetTimeout(tx); s.phase.Get(tx) == discovery || !s.quorumAt(tx, connected) {
+			s.resetTimeout(tx)
+			if s.phase.Get(tx) == discovery || !s.quorumAt(tx, connected) {
 				s.look(tx)
 			}
 		}),

@@ -83,7 +83,8 @@ func (p *sequential) say(s step, value string) {
 	if p.heard[p.self][s] != "" {
 		return
 	}
-	if p.heard[p.self][s] = value; p.out.Writes == nil {
+	p.heard[p.self][s] = value
+	if p.out.Writes == nil {
 		p.out.Writes = new(store.Batch)
 	}
 	p.out.Writes.Put([]byte{byte(s)}, []byte(value))

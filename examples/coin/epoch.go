@@ -99,7 +99,8 @@ func payee(e ledger.Epoch, slot chain.Slot) (key sign.PublicKey) {
 	h := chain.HashOf(binary.BigEndian.AppendUint64([]byte("synod/coin/fees/1"), uint64(slot)))
 	draw, _ := bits.Mul64(binary.BigEndian.Uint64(h[:]), e.Total())
 	for _, v := range e.Validators {
-		if key = v.Key; draw < v.Weight {
+		key = v.Key
+		if draw < v.Weight {
 			break
 		}
 		draw -= v.Weight

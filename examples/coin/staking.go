@@ -74,7 +74,8 @@ func cutStaking(b []byte) (p *Staking, allocations []byte, err error) {
 	}
 	p, r := new(Staking), cbor.NewReader("staking parameters", b)
 	for _, f := range p.parameters() {
-		if *f.value = r.Uint(math.MaxUint64); r.Err() != nil {
+		*f.value = r.Uint(math.MaxUint64)
+		if r.Err() != nil {
 			return nil, nil, genesisError("has no valid %s: %v", f.name, r.Err())
 		}
 		if *f.value < 1 || *f.value > f.most {

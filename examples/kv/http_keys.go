@@ -56,7 +56,8 @@ func (a api) write(ctx context.Context, w http.ResponseWriter, r *http.Request) 
 	}
 	if r.Form.Has("if-revision") {
 		revision, err := strconv.ParseUint(r.Form.Get("if-revision"), 10, 64)
-		if c.IfRevision = &revision; err != nil {
+		c.IfRevision = &revision
+		if err != nil {
 			return invalid("if-revision is %q, it must be a number", r.Form.Get("if-revision"))
 		}
 	}
@@ -69,7 +70,8 @@ func (a api) write(ctx context.Context, w http.ResponseWriter, r *http.Request) 
 	} else {
 		answer, err = a.Propose(ctx, c)
 	}
-	if setETag(w, answer.entry); err == nil && !answer.Changed {
+	setETag(w, answer.entry)
+	if err == nil && !answer.Changed {
 		reply(w, http.StatusPreconditionFailed, answer)
 	} else if err == nil {
 		reply(w, http.StatusOK, answer)

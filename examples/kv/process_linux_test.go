@@ -55,7 +55,8 @@ func (c *processCluster) newProcess() *process {
 	p.id = service.ID(strings.TrimSpace(id))
 	p.address = fmt.Sprintf("%s@%s", p.id, testport.Address(port+1))
 	c.t.Cleanup(func() {
-		if c.kill(p); c.t.Failed() && slices.Contains(c.members, p) {
+		c.kill(p)
+		if c.t.Failed() && slices.Contains(c.members, p) {
 			out := p.output()
 			c.t.Logf("%s:\n%s", p.id, out[max(len(out)-1500, 0):])
 		}

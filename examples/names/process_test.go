@@ -133,7 +133,8 @@ func (p *process) reach(height uint64) uint64 {
 	require.NoError(p.t, err)
 	defer client.Close()
 	for status, err := range client.Watch(p.ctx) {
-		if require.NoError(p.t, err); status.Height >= height {
+		require.NoError(p.t, err)
+		if status.Height >= height {
 			return status.Height
 		}
 	}

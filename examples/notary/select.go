@@ -14,7 +14,8 @@ func takeTurns(p node.Proposal[state, record]) [][]byte {
 	taken := map[sign.PublicKey]int{}
 	for _, e := range p.Pending {
 		round := taken[e.X.Author]
-		if taken[e.X.Author]++; round == len(rounds) {
+		taken[e.X.Author]++
+		if round == len(rounds) {
 			rounds = append(rounds, nil)
 		}
 		rounds[round] = append(rounds[round], e.Raw)

@@ -177,7 +177,8 @@ func (s Store) Head(justified Checkpoint, epoch uint64, boost Boost) chain.Hash 
 	for i := len(s.nodes) - 1; i > head; i-- {
 		n := &s.nodes[i]
 		tree, parent := &trees[i], &trees[n.parent]
-		if tree.weight += n.weight; n.Root == boost.Root {
+		tree.weight += n.weight
+		if n.Root == boost.Root {
 			tree.weight += boost.Weight
 		}
 		parent.weight += tree.weight

@@ -114,7 +114,8 @@ func TestOldChainSwitchesOnRequest(t *testing.T) {
 			n := nodes[0]
 			n.reach(2)
 			for range 20 {
-				if n.reach(n.height() + 2); int(n.view.Load(t.Context()).Version) >= ready {
+				n.reach(n.height() + 2)
+				if int(n.view.Load(t.Context()).Version) >= ready {
 					break
 				}
 			}
@@ -149,7 +150,8 @@ func (a *adapter) signedBlock(ctx context.Context, edit func(*blocks.Block), txs
 		votes = append(votes, testVote(a.rules, indexOf(blocks.AddressOf(v.Key)), s.LastID()))
 	}
 	return a.testBlock(ctx, func(b *blocks.Block) {
-		if b.Commit = s.NewCommit(votes); edit != nil {
+		b.Commit = s.NewCommit(votes)
+		if edit != nil {
 			edit(b)
 		}
 	}, txs...)
@@ -230,7 +232,8 @@ func (o *oracle) PrepareProposal(ctx context.Context, r *comet.PrepareProposalRe
 		assert.Equal(o.t, extensionOf(i, r.Height-1), v.VoteExtension)
 		signers = append(signers, i)
 	}
-	if slices.Sort(signers); r.Height > 2 && o.index != 3 {
+	slices.Sort(signers)
+	if r.Height > 2 && o.index != 3 {
 		o.proposed.Store(r.Height, signers)
 	}
 	return o.journal.PrepareProposal(ctx, r)

@@ -45,7 +45,8 @@ func TestDoubleVoteIsReportedWhilePowerMoves(t *testing.T) {
 	var n *testNode
 	for i := range 3 {
 		n = c.start(i, &journal{onFinalize: func(r *comet.FinalizeBlockRequest, response *comet.FinalizeBlockResponse) {
-			if response.ValidatorUpdates = []comet.ValidatorUpdate{update(3, 1+r.Height%2)}; i == 0 && len(r.Misbehavior) > 0 {
+			response.ValidatorUpdates = []comet.ValidatorUpdate{update(3, 1+r.Height%2)}
+			if i == 0 && len(r.Misbehavior) > 0 {
 				reported.Store(&r.Misbehavior[0])
 			}
 		}})

@@ -111,7 +111,8 @@ func (r *resender) next(entries []txpool.Entry) []txpool.Entry {
 		return nil
 	}
 	batch := batchAfter(entries, r.sent)
-	if r.sent = 0; len(batch) > 0 && batch[len(batch)-1].Sequence < entries[len(entries)-1].Sequence {
+	r.sent = 0
+	if len(batch) > 0 && batch[len(batch)-1].Sequence < entries[len(entries)-1].Sequence {
 		r.sent = batch[len(batch)-1].Sequence
 	}
 	return batch

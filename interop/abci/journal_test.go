@@ -118,7 +118,8 @@ func (j *journal) ApplySnapshotChunk(_ context.Context, r *comet.ApplySnapshotCh
 		j.retried, j.restoring = true, nil
 		return &comet.ApplySnapshotChunkResponse{Result: comet.APPLY_SNAPSHOT_CHUNK_RESULT_RETRY, RefetchChunks: []uint32{0}}, nil
 	}
-	if j.restoring = append(j.restoring, r.Chunk...); r.Index == journalChunks-1 {
+	j.restoring = append(j.restoring, r.Chunk...)
+	if r.Index == journalChunks-1 {
 		j.state = j.restoring
 		j.restored.Store(j.height())
 	}

@@ -184,7 +184,8 @@ func (a *adapter) ValidateOn(ctx context.Context, pending [][]byte, payload []by
 
 func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error {
 	processed := a.processed
-	if a.processed = nil; len(payload) == 0 || bytes.Equal(payload, processed) {
+	a.processed = nil
+	if len(payload) == 0 || bytes.Equal(payload, processed) {
 		return nil
 	}
 	s := a.view.Load(ctx)

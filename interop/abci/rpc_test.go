@@ -86,7 +86,8 @@ func TestBlocksAreWellFormedAndLinked(t *testing.T) {
 			header, err := n.rpc.HeaderByHash(ctx, b.BlockID.Hash)
 			require.NoError(t, err)
 			require.Equal(t, &b.Block.Header, header.Header)
-			if previous = b.BlockID; height > first {
+			previous = b.BlockID
+			if height > first {
 				before, err := n.blocks.StateAt(height - 1)
 				require.NoError(t, err)
 				require.NoError(t, before.Last.Comet().VerifyCommit("test", b.Block.LastBlockID, before.Height, b.Block.LastCommit))
@@ -234,7 +235,8 @@ func TestCORS(t *testing.T) {
 				require.Equal(t, allowed, response.Header.Get("Access-Control-Allow-Origin") == origin)
 			}
 			conn, _, err := websocket.DefaultDialer.Dial(n.websocketURL(), http.Header{"Origin": {origin}})
-			if require.Equal(t, allowed, err == nil); allowed {
+			require.Equal(t, allowed, err == nil)
+			if allowed {
 				conn.Close()
 			}
 		}

@@ -44,7 +44,8 @@ func TestABCI20Messages(t *testing.T) {
 			r.Value = &v038.Response_ProcessProposal{ProcessProposal: &v1beta2.ResponseProcessProposal{Status: v1beta2.ResponseProcessProposal_ACCEPT}}
 		case *v038.Request_FinalizeBlock:
 			done := new(v038.ResponseFinalizeBlock)
-			if key := (&cryptopb.PublicKey_Ed25519{Ed25519: update(0, 0).PubKeyBytes}); rechecked.Load() {
+			key := (&cryptopb.PublicKey_Ed25519{Ed25519: update(0, 0).PubKeyBytes})
+			if rechecked.Load() {
 				done.ValidatorUpdates = []v1beta1.ValidatorUpdate{{PubKey: cryptopb.PublicKey{Sum: key}, Power: 7}}
 			}
 			r.Value = &v038.Response_FinalizeBlock{FinalizeBlock: done}

@@ -178,7 +178,8 @@ func (s *syncer) fetchChunk(ctx context.Context, c *candidate, index uint32) ([]
 				c.sources = slices.Delete(c.sources, i, i+1)
 			}
 		}
-		if c.sources = append(c.sources, dissenters...); !s.enough(power) {
+		c.sources = append(c.sources, dissenters...)
+		if !s.enough(power) {
 			return fmt.Errorf("its hash %v is confirmed by power %d of %d, want %d", hash, power, s.trusted.Total(), s.needed())
 		}
 		return nil

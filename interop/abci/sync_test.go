@@ -96,7 +96,8 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 			if q.Kind == askEpochChanges { // both forms are forged alike
 				q.Kind = askEpochs
 			}
-			if raw = bytes.Clone(raw); err == nil && q.Kind == forged && peer != "node2" {
+			raw = bytes.Clone(raw)
+			if err == nil && q.Kind == forged && peer != "node2" {
 				raw[len(raw)-1]++
 			}
 			return raw, err

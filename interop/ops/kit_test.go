@@ -84,7 +84,8 @@ func start(t *testing.T, name string, args ...string) server {
 			kill()
 		}
 		_ = s.Wait()
-		if text, _ := os.ReadFile(s.log); t.Failed() {
+		text, _ := os.ReadFile(s.log)
+		if t.Failed() {
 			t.Logf("%v:\n%s", s.Cmd, text[max(0, len(text)-2000):])
 		}
 	})

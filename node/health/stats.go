@@ -15,7 +15,8 @@ func (m *Monitor) Stats(tx *stm.Tx) Stats {
 		s.Conditions[string(kind)] = 0
 	}
 	for _, c := range m.conditions.Get(tx) {
-		if s.Conditions[string(c.Kind)] = 1; !c.Warning {
+		s.Conditions[string(c.Kind)] = 1
+		if !c.Warning {
 			s.Conditions[string(c.Kind)], s.Ready = 2, 0
 		}
 	}

@@ -43,7 +43,8 @@ func (m *Monitor) Watch(ctx context.Context, to trace.Tracer[Event]) error {
 				e = open[i]
 				open = slices.Delete(open, i, i+1)
 			}
-			if e.Condition = c; c.Kind == Starting {
+			e.Condition = c
+			if c.Kind == Starting {
 				continue
 			}
 			if now >= e.due {
@@ -63,7 +64,8 @@ func (m *Monitor) Watch(ctx context.Context, to trace.Tracer[Event]) error {
 			tx.Check(timer.Fired(tx) || !slices.Equal(current, m.conditions.Get(tx)))
 			return nil
 		})
-		if timer.Stop(); err != nil {
+		timer.Stop()
+		if err != nil {
 			return err
 		}
 	}

@@ -80,7 +80,8 @@ func TestDAGMajorityOutlastsAFaultyThird(t *testing.T) {
 		elect := c.BeforeStart
 		c.BeforeStart = func(i int, cfg *node.Config[paddedState, []byte]) {
 			elect(i, cfg)
-			if session := attestationSession(cfg.Engine); i >= 2 {
+			session := attestationSession(cfg.Engine)
+			if i >= 2 {
 				serve := session.Serve
 				session.Serve = func(ctx context.Context, conn p2p.Conn) error {
 					if err := env.Sleep(ctx, 6*time.Second); err != nil {

@@ -90,7 +90,8 @@ func TestDAGProofsCannotBeForged(t *testing.T) {
 	simulate(t, sample("mysticeti", dags), func(c *cluster) {
 		c.At[4].Dial = []int{0}
 		c.BeforeStart = func(i int, cfg *config) {
-			if public := key(1).Public(); i == 3 {
+			public := key(1).Public()
+			if i == 3 {
 				attestationSession(cfg.Engine).Serve = answering(append(public[:], make([]byte, 64)...))
 			}
 		}

@@ -49,7 +49,8 @@ func (a forkApp) Prefer(ctx context.Context, pending [][]byte) error {
 		}
 		branch = append(branch, b)
 	}
-	if slices.Reverse(branch); len(branch) == 0 {
+	slices.Reverse(branch)
+	if len(branch) == 0 {
 		return nil
 	}
 	switch err := a.chain.Prefer(ctx, branch); {

@@ -34,7 +34,8 @@ func NewGadget(p host.Protocol, producer *node.Engine, c Config) (*node.Engine, 
 	e.Name, e.Sessions = votes.Name+"-"+producer.Name, slices.Concat(votes.Sessions, producer.Sessions)
 	e.Forks, e.ExternalFinality, e.NetworkTime = producer.Forks, true, producer.NetworkTime
 	e.StallAfter = max(e.StallAfter, producer.StallAfter)
-	if e.Finality.Proof = g.justification; e.Key.IsZero() {
+	e.Finality.Proof = g.justification
+	if e.Key.IsZero() {
 		e.Key = producer.Key
 	}
 	e.VerifyEvidence = func(x ledger.Evidence) error {

@@ -168,7 +168,8 @@ func TestOnlyAForcedChangeReplacesLostVoters(t *testing.T) {
 			c.Await(0, "the change", func(tx *stm.Tx, n *replica) bool { return n.Tip(tx).Point.Slot >= 9 })
 			c.Reach(c.Height(0)+2, 0)
 			c.Sleep(time.Second / 2)
-			if c.Equal(stuck, c.lastFinal(0)); delay == 0 {
+			c.Equal(stuck, c.lastFinal(0))
+			if delay == 0 {
 				c.Reach(c.Height(0)+3, 0)
 				c.Equal(stuck, c.lastFinal(0))
 				return

@@ -116,7 +116,8 @@ func TestBlocksFollowAsFastAsConsensusAllows(t *testing.T) {
 		c.slots(time.Millisecond, 1e6)
 		executed, events := map[chain.Hash]int{}, 0
 		c.Tune = func(i int, cfg *config, h *hosted.Config) {
-			if h.Timeout = 5 * time.Second; i == 0 {
+			h.Timeout = 5 * time.Second
+			if i == 0 {
 				cfg.Ledger = watched{cfg.Ledger.(coin.Ledger), func(b chain.Block) error { executed[b.Header.Hash()]++; return nil }}
 				cfg.Trace.Consensus = func(context.Context, host.Event) { events++ }
 			}

@@ -63,7 +63,8 @@ func TestNodeProcess(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(os.Getenv(planVariable)), &plan))
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() { _, _ = io.Copy(io.Discard, os.Stdin); cancel() }()
-	if err := registry.Run(ctx, plan.serve); ctx.Err() == nil {
+	err := registry.Run(ctx, plan.serve)
+	if ctx.Err() == nil {
 		panic(err)
 	}
 }
@@ -98,7 +99,8 @@ func (p processPlan) serve(ctx context.Context, s *registry.Scope) error {
 	if err != nil {
 		return err
 	}
-	if cfg.Network = network; p.Key >= len(g.Keys) {
+	cfg.Network = network
+	if p.Key >= len(g.Keys) {
 		if _, err := node.Join(ctx, cfg); err != nil {
 			return err
 		}

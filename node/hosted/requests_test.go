@@ -16,7 +16,8 @@ func TestLeaderThatLeavesATransactionOutIsReplaced(t *testing.T) {
 	simulate(t, "modsmart", func(c *cluster) {
 		leader := slices.MinFunc([]int{0, 1, 2, 3}, func(a, b int) int { return slices.Compare(c.Genesis.Keys[a], c.Genesis.Keys[b]) })
 		c.Tune = func(i int, cfg *config, h *hosted.Config) {
-			if h.Timeout = time.Second / 2; i == leader {
+			h.Timeout = time.Second / 2
+			if i == leader {
 				cfg.BodyBytesMax = 16
 			}
 		}

@@ -65,7 +65,8 @@ func TestNodeKeepsTryingWhileItsPeerLacksACertificate(t *testing.T) {
 		late := true
 		c.Tune = retain
 		c.BeforeStart = func(i int, cfg *config) {
-			if proof := cfg.Engine.Finality.Proof; i == 0 {
+			proof := cfg.Engine.Finality.Proof
+			if i == 0 {
 				cfg.Engine.Finality.Proof = func(ctx context.Context, h *chain.Header) ([]byte, error) {
 					if late {
 						return nil, light.ErrNotFound
@@ -126,7 +127,8 @@ func TestBlocksAreStoredOnce(t *testing.T) {
 		c.NoError(err)
 		var keys []string
 		for e, err := range c.At[0].Store.Scan(nil, nil) {
-			if c.NoError(err); bytes.Contains(e.Value, b.Header.Bytes()) {
+			c.NoError(err)
+			if bytes.Contains(e.Value, b.Header.Bytes()) {
 				keys = append(keys, string(e.Key))
 			}
 		}
@@ -138,7 +140,8 @@ func TestBadSnapshotsChangeNothing(t *testing.T) {
 	simulate(t, "tendermint", func(c *cluster) {
 		var pinned chain.Hash
 		c.Tune = func(i int, cfg *config, _ *hosted.Config) {
-			if cfg.JoinValidators = pinned; i == 0 {
+			cfg.JoinValidators = pinned
+			if i == 0 {
 				cfg.Encode = func(s coin.State) iter.Seq[[]byte] {
 					var raw []byte
 					for piece := range coin.EncodeState(s) {
@@ -150,7 +153,8 @@ func TestBadSnapshotsChangeNothing(t *testing.T) {
 			}
 		}
 		c.BeforeStart = func(i int, cfg *config) {
-			if proof := cfg.Engine.Finality.Proof; i == 1 {
+			proof := cfg.Engine.Finality.Proof
+			if i == 1 {
 				cfg.Engine.Finality.Proof = func(ctx context.Context, h *chain.Header) ([]byte, error) {
 					return proof(ctx, chain.NewHeader(chain.Fields{BlockNo: h.BlockNo() - 1}, nil))
 				}
@@ -159,7 +163,8 @@ func TestBadSnapshotsChangeNothing(t *testing.T) {
 		c.Start(0, 1, 2, 3)
 		c.Reach(10, 0)
 		for source, want := range []error{chainsel.ErrInvalid, light.ErrForged, ledger.ErrValidators} {
-			if c.At[4].Join, c.At[4].Dial = true, []int{source}; source == 2 {
+			c.At[4].Join, c.At[4].Dial = true, []int{source}
+			if source == 2 {
 				pinned = chain.Hash{1}
 			}
 			c.Start(4)

@@ -270,7 +270,8 @@ func TestKeysOfSmallOrderSendOnlyUnderRules0(t *testing.T) {
 		for _, weak := range [][32]byte{{}, {1}, {31: 0x80}} {
 			raw := bytes.Replace(signed, signer[:], weak[:], 1)
 			clear(raw[len(raw)-64:]) // a valid signature of each such key
-			if _, err := ch.Submit(raw); app.Rules == 0 {
+			_, err := ch.Submit(raw)
+			if app.Rules == 0 {
 				require.NoError(t, err)
 			} else {
 				require.ErrorContains(t, err, "small order")

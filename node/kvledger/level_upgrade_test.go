@@ -63,7 +63,8 @@ func TestMistakesAreRefusedAtTheStart(t *testing.T) {
 	} {
 		next := previous().Next()
 		c.change(&next)
-		if err := openError(t, next); c.want == "" {
+		err := openError(t, next)
+		if c.want == "" {
 			require.NoError(t, err, i)
 		} else {
 			require.ErrorContains(t, err, c.want, i)

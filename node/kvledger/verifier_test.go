@@ -44,7 +44,8 @@ func TestNoForgeryInABatchIsRemembered(t *testing.T) {
 		}
 		present(b, raws)
 		for i, raw := range raws {
-			if _, err := b.Ledger.Parse(raw); forged[i] {
+			_, err := b.Ledger.Parse(raw)
+			if forged[i] {
 				require.ErrorIs(t, err, sign.ErrSignature, "%s: transaction %d", name, i)
 			} else {
 				require.NoError(t, err, "%s: transaction %d", name, i)

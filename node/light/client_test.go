@@ -133,7 +133,8 @@ func TestSignedBlockOfAnotherHistoryIsRefused(t *testing.T) {
 	} {
 		h := newHistory(t)
 		trust := h.secondSet()
-		if known := h.blocks[4].Block.Header.Tip(); c.pinned {
+		known := h.blocks[4].Block.Header.Tip()
+		if c.pinned {
 			trust.Pin = known
 		} else {
 			trust.Newest = known

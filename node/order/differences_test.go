@@ -247,7 +247,8 @@ func TestRaftGoesOnAfterALeaderWithAFastClock(t *testing.T) {
 func TestDeepForkWarnsAndCatchingUpDoesNot(t *testing.T) {
 	simulate(t, 4, roundRobin, func(c *cluster) {
 		c.BeforeStart = func(i int, cfg *core.Config) {
-			if cfg.K = 3; i == 3 {
+			cfg.K = 3
+			if i == 3 {
 				cfg.Key = sign.PrivateKey{}
 			}
 		}

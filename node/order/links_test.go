@@ -100,7 +100,8 @@ func (w *wan) copies(i int) float64 {
 // expect logs a measurement, and fails unless it meets its target.
 func (w *wan) expect(met bool, format string, args ...any) {
 	w.t.Helper()
-	if w.t.Logf(format, args...); !met {
+	w.t.Logf(format, args...)
+	if !met {
 		w.t.Fail()
 	}
 }

@@ -24,7 +24,8 @@ type lacking struct {
 }
 
 func (l *lacking) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p2p.Stream, error) {
-	if l.opened = append(l.opened, protocol); protocol == l.protocol {
+	l.opened = append(l.opened, protocol)
+	if protocol == l.protocol {
 		return nil, p2p.ErrProtocol
 	}
 	return l.Network.Open(ctx, peer, protocol)

@@ -197,7 +197,8 @@ func (x *faultRun) archiveLag() int {
 	var highest, archived chain.BlockNo
 	for _, i := range x.members {
 		height := x.history.tips[i].BlockNo
-		if highest = max(highest, height); i != x.doomed && x.retain[i] == 0 && !x.At[i].Join {
+		highest = max(highest, height)
+		if i != x.doomed && x.retain[i] == 0 && !x.At[i].Join {
 			archived = max(archived, height)
 		}
 	}

@@ -73,7 +73,8 @@ func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol)
 	case traits.Forks:
 		voteFrom, err = c.checkFinalAge(st, ends, final, 0)
 	default:
-		if err = c.dropUndecided(ctx, st, final); traits.Merges && !c.Unsafe {
+		err = c.dropUndecided(ctx, st, final)
+		if traits.Merges && !c.Unsafe {
 			voteFrom = final + dagMargin + 1
 		}
 	}
@@ -100,7 +101,8 @@ func (c Config) checkAge(st store.Store, now time.Time) error {
 		return err
 	}
 	present := c
-	if present.Stopped = now; ends.Tip.Point.Slot >= present.SafeSlot() { // its slots then say nothing of its age
+	present.Stopped = now
+	if ends.Tip.Point.Slot >= present.SafeSlot() { // its slots then say nothing of its age
 		return fmt.Errorf("recovery: the checkpoint's last block is %v ahead of this clock, but the clock skew allowed for is %v",
 			c.Genesis.SlotStart(ends.Tip.Point.Slot).Sub(now).Round(time.Second), present.latestClock().Sub(now))
 	}

@@ -29,7 +29,8 @@ type skipSlots func(ctx context.Context, st store.Store, key sign.PublicKey, las
 
 // engineOf returns the engine that has written a store, given the name that it has recorded there.
 func (c Config) engineOf(stored string) (e engine, _ error) {
-	if e = c.builtIn(stored); c.Protocol != nil {
+	e = c.builtIn(stored)
+	if c.Protocol != nil {
 		c.Protocol = c.withBuiltInHook(c.Protocol)
 		name, traits := c.Protocol.Describe()
 		producer, combined := strings.CutPrefix(stored, name+"-")

@@ -49,7 +49,8 @@ func foreignTable[P any](inner rule.Table[P]) rule.Table[foreign[P]] {
 
 func foreignHook[P any](inner func(*rule.Tx, P, host.Recovery) error) func(*rule.Tx, foreign[P], host.Recovery) error {
 	return func(tx *rule.Tx, s foreign[P], r host.Recovery) error {
-		if s.recovered.Set(tx, true); inner == nil {
+		s.recovered.Set(tx, true)
+		if inner == nil {
 			return nil
 		}
 		return inner(tx, s.inner, r)

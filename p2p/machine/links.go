@@ -88,7 +88,8 @@ func (l *links) keepSending(ctx context.Context, peer p2p.PeerID, box *mailbox) 
 		if err != nil {
 			return err
 		}
-		if err := l.sendSession(ctx, peer, first, box); ctx.Err() == nil {
+		err = l.sendSession(ctx, peer, first, box)
+		if ctx.Err() == nil {
 			l.Dropped.Emit(ctx, Dropped{peer, err})
 		}
 		if err := env.Sleep(ctx, l.Tick); err != nil {

@@ -103,7 +103,8 @@ func (rs *routes) postpone(turn time.Time, acknowledged []announcement) time.Tim
 func settleRoutes(acknowledged []announcement) (reopened bool) {
 	for _, a := range acknowledged {
 		if r := a.route; r != nil && (r.muted || !a.swept || a.asked) {
-			if r.credit--; a.asked {
+			r.credit--
+			if a.asked {
 				r.credit += creditPerRequest
 			}
 		}

@@ -117,7 +117,8 @@ func (c *Campaign) complete() error {
 		}
 	}
 	tolerant := slices.ContainsFunc(c.Sizes, func(n int) bool { return c.Tolerates(n) > 0 })
-	if c.Faults = cmp.Or(c.Faults, DefaultFaults); !tolerant {
+	c.Faults = cmp.Or(c.Faults, DefaultFaults)
+	if !tolerant {
 		c.Faults &^= Losses
 	}
 	switch unknown := c.Faults &^ (DefaultFaults | SparseTopology | Twins | LostMessages | LossyDatagrams); {

@@ -137,7 +137,8 @@ func (f *flow) operand(e ast.Expr) *sharing {
 		f.value(e.X)
 		f.value(e.Y)
 	case *ast.UnaryExpr:
-		if l := f.locate(e.X); e.Op == token.AND {
+		l := f.locate(e.X)
+		if e.Op == token.AND {
 			return l.address()
 		}
 	}

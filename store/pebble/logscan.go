@@ -150,7 +150,8 @@ func checkNewestLog(disk vfs.FS, dir string, log uint64) (stale staleTail, err e
 	err = scanLog(disk, dir, log, func(c chunk) bool {
 		switch {
 		case !c.valid && end < 0:
-			if end = c.offset; c.legacy {
+			end = c.offset
+			if c.legacy {
 				stale = staleTail{disk.PathJoin(dir, logName(log)), end}
 			}
 		case !c.valid:

@@ -83,7 +83,8 @@ func reclaimBounds(tables []cockroach.SSTableInfo) (bounds [][]byte) {
 		if size >= reclaimBytes {
 			bounds, size = append(bounds, t.Smallest.UserKey), 0
 		}
-		if size += t.Size; bytes.Compare(t.Largest.UserKey, last) > 0 {
+		size += t.Size
+		if bytes.Compare(t.Largest.UserKey, last) > 0 {
 			last = t.Largest.UserKey
 		}
 	}

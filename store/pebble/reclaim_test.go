@@ -31,7 +31,8 @@ func TestReclaimShrinksTheTables(t *testing.T) {
 		puts, deletes, value, random := new(store.Batch), new(store.Batch), make([]byte, 10_000), rand.NewChaCha8([32]byte{})
 		for key := range byte(100) {
 			_, _ = random.Read(value)
-			if puts.Put([]byte{key}, value); key%10 != 0 {
+			puts.Put([]byte{key}, value)
+			if key%10 != 0 {
 				deletes.Delete([]byte{key})
 			}
 		}

@@ -90,7 +90,10 @@ func (c *Cache[K, V]) lead(ctx context.Context, key K, f *flight[V], load func(c
 	defer commit(ctx, func(tx *stm.Tx) {
 		if r == nil {
 			c.handOn(tx, key, f)
-		} else if f.result.Set(tx, r); c.remove(tx, key, f) && r.err == nil {
+			return
+		}
+		f.result.Set(tx, r)
+		if c.remove(tx, key, f) && r.err == nil {
 			c.store(tx, key, r.value, weight)
 		}
 	})
@@ -113,7 +116,8 @@ func ended(ctx context.Context) bool {
 
 // leave withdraws a waiter, which may have been chosen just as its context ended.
 func (c *Cache[K, V]) leave(tx *stm.Tx, key K, at lookup[V]) {
-	if f := at.flight; at.waiter.chosen.Get(tx) {
+	f := at.flight
+	if at.waiter.chosen.Get(tx) {
 		c.handOn(tx, key, f)
 	} else {
 		f.waiters.Set(tx, f.waiters.Get(tx).without(at.waiter))

@@ -22,7 +22,8 @@ func TestFailureCancelsLaterCallsOnly(t *testing.T) {
 		var causes [4]error
 		p := pipeline.NewPool(pipeline.PoolConfig{Workers: 4}, func(ctx context.Context, i int) (int, error) {
 			err := env.Sleep(ctx, []time.Duration{time.Minute, time.Second, time.Hour, time.Hour}[i])
-			if causes[i] = context.Cause(ctx); i == 1 {
+			causes[i] = context.Cause(ctx)
+			if i == 1 {
 				return 0, bad
 			}
 			return i, err

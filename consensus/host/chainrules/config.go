@@ -117,7 +117,8 @@ func newProtocol(c Config) *protocol {
 		nullify:  host.Facts(c.Nullify.Pool, host.Admission[uint64, struct{}]{View: Position}),
 		proofs:   NewProofs[Block](),
 	}
-	if p.finalize = p.notarize; c.Finalize.Pool != c.Notarize.Pool {
+	p.finalize = p.notarize
+	if c.Finalize.Pool != c.Notarize.Pool {
 		p.finalize = host.Facts(c.Finalize.Pool, votes)
 	}
 	return p

@@ -43,7 +43,8 @@ func (b Block) String() string { return fmt.Sprintf("%x", b.Body[:]) }
 // It returns the blocks from that one to head, or nil if a parent is unknown.
 func Ancestry[H any](tx *rule.Tx, head H, parent func(*rule.Tx, H) (H, bool), oldest func(H) bool) (path []H) {
 	for known := true; known; head, known = parent(tx, head) {
-		if path = append(path, head); oldest(head) {
+		path = append(path, head)
+		if oldest(head) {
 			slices.Reverse(path)
 			return path
 		}

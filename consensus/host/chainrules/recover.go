@@ -35,7 +35,8 @@ func (s *State) skipLostViews(tx *rule.Tx, r host.Recovery) error {
 		for view := b.ParentView + 1; view <= b.View; view++ {
 			s.Nullifies.Say(tx, view, struct{}{})
 		}
-		if s.View.Set(tx, b.View+1); s.Notarizes == s.Finalizes { // the old votes would notarize the lost block
+		s.View.Set(tx, b.View+1)
+		if s.Notarizes == s.Finalizes { // the old votes would notarize the lost block
 			s.Notarizes.Floor(tx, b.View+1)
 		}
 	}

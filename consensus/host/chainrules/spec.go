@@ -94,7 +94,8 @@ func (c Config) faultyFacts(e host.Epoch, faulty []rule.Peer, views uint64, pool
 			nullifies = append(nullifies, rule.Fact[uint64, struct{}]{Author: member, Slot: view})
 			for _, b := range blocks {
 				f := rule.Fact[uint64, Block]{Author: member, Slot: view, Value: b}
-				if votes = append(votes, f); member == leader {
+				votes = append(votes, f)
+				if member == leader {
 					proposals = append(proposals, f)
 				}
 			}

@@ -37,7 +37,8 @@ func (p *protocol) newState(space *rule.Space, e host.Epoch) *State {
 		Timer:     space.Timer("timer"),
 	}
 	s.Proposals, s.Notarizes = NewPool(space, s, p.propose), NewPool(space, s, p.notarize)
-	if s.Finalizes = s.Notarizes; p.finalize != p.notarize {
+	s.Finalizes = s.Notarizes
+	if p.finalize != p.notarize {
 		s.Finalizes = NewPool(space, s, p.finalize)
 	}
 	s.Nullifies = NewPool(space, s, p.nullify)

@@ -44,7 +44,8 @@ func verify[P any](t *testing.T, spec host.Spec[P]) {
 		require.NoError(t, suite.Networks()["everything"](seed).Err, "seed %d", seed)
 	}
 	for _, m := range spec.Models {
-		if m.Steps = m.Steps * long.N(1, 40) / 4; !m.Long || long.On() {
+		m.Steps = m.Steps * long.N(1, 40) / 4
+		if !m.Long || long.On() {
 			r := assure.Explore(spec, m, "")
 			require.NoError(t, r.Err, m.Name)
 			require.Positive(t, r.Goals, m.Name)

@@ -83,7 +83,8 @@ func newAttack(ctx context.Context, c *cluster) *attack {
 	}
 	if f > 0 && !a.plan.onlyProposals {
 		w.deceiver = newDeceiver(ctx, w, 2)
-		if w.deceiver.votes = c.oneIn(5); c.oneIn(3) {
+		w.deceiver.votes = c.oneIn(5)
+		if c.oneIn(3) {
 			a.twinHears = map[string]bool{}
 		}
 	}
@@ -119,7 +120,8 @@ func (a *attack) play(ctx context.Context, rounds int) {
 				}
 			}
 		}
-		if a.crashing = nil; a.now > a.signedAt+3*timeout {
+		a.crashing = nil
+		if a.now > a.signedAt+3*timeout {
 			a.giveWay()
 		}
 		return len(a.views) > last
@@ -139,7 +141,8 @@ func (a *attack) giveWay() {
 			continue
 		}
 		d.due, d.conceded = a.now, true
-		if released[d.to.number]++; d.to.role == correct {
+		released[d.to.number]++
+		if d.to.role == correct {
 			a.logf("%v now receives from %d: %v", d.to, d.fact.Author, d.fact)
 		}
 	}
@@ -160,7 +163,8 @@ func (a *attack) heal(ctx context.Context) {
 			a.stop(ctx, n)
 		}
 	}
-	if a.plan.timely = false; silent {
+	a.plan.timely = false
+	if silent {
 		a.said = nil
 	}
 	a.pending = slices.DeleteFunc(a.pending, func(d delivery) bool { return !d.from.honest() })

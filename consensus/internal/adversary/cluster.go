@@ -191,7 +191,8 @@ func (c *cluster) start(ctx context.Context, nodes ...*node) {
 
 // configure gives Subject.Configure its turn.
 func (c *cluster) configure(n *node, config *host.Config) {
-	if config.Members = append([]consensus.Member(nil), c.members...); c.Configure != nil {
+	config.Members = append([]consensus.Member(nil), c.members...)
+	if c.Configure != nil {
 		c.Configure(n.member, config)
 	}
 	config.Members = c.members

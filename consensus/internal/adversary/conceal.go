@@ -34,7 +34,8 @@ func (a *attack) conceal() {
 		if d.due > a.now || d.conceded || !a.secret.covers(d.fact) {
 			continue
 		}
-		if d.due = withheld; !d.fact.proposes() && d.to.role == correct && d.from.honest() {
+		d.due = withheld
+		if !d.fact.proposes() && d.to.role == correct && d.from.honest() {
 			other, _ := a.sibling(d.fact.about, 0, false) // dissent may end the round without a decision
 			to := d.to
 			for _, m := range a.forge(a.withBody(d.fact.Fact, d.fact.about, other)) {

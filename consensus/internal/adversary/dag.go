@@ -17,7 +17,8 @@ func (a *attack) imitate(from *node, m *message) {
 	r := a.plan.round(m.view())
 	camp := campaign.Set(1<<len(a.nodes) - 1)
 	if a.plan.treatment(m.view(), step{m.Step, copied}).audience != everyone {
-		if camp &^= 1 << r.target.number; from == r.target {
+		camp &^= 1 << r.target.number
+		if from == r.target {
 			camp = 1 << from.number
 		}
 	}
@@ -85,7 +86,8 @@ func (w *network) weaklyLinked(v host.Vertex, byID map[chain.Hash]host.Vertex) b
 	}
 	var linked, total consensus.Weight
 	for i, m := range w.members {
-		if total += m.Weight; authors.Has(i) {
+		total += m.Weight
+		if authors.Has(i) {
 			linked += m.Weight
 		}
 	}

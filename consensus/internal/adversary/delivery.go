@@ -75,7 +75,8 @@ func (w *network) collect(tx *stm.Tx) (outputs []output) {
 			continue
 		}
 		o := output{from: n, missing: n.replica.Missing(tx)}
-		if o.facts, o.cursor = n.replica.Feed(tx, n.cursor); w.format.Direct {
+		o.facts, o.cursor = n.replica.Feed(tx, n.cursor)
+		if w.format.Direct {
 			o.direct = w.takeDirect(tx, n)
 		}
 		if len(o.facts)+len(o.missing)+len(o.direct) > 0 {
@@ -115,7 +116,8 @@ func (w *network) forward(ctx context.Context, o output) {
 
 // sendDirect loses a message that the adversary would withhold.
 func (w *network) sendDirect(d delivery) {
-	if d.due = w.now + w.latency; w.disturb != nil {
+	d.due = w.now + w.latency
+	if w.disturb != nil {
 		d.due += w.disturb(d.from, d.to)
 	}
 	if d.due < withheld {
@@ -176,7 +178,8 @@ func (w *network) send(from, to *node, m *message, delay time.Duration) {
 	if to.role == observer {
 		d.due = 0
 	}
-	if m.routed |= 1 << to.number; m.Author != to.member {
+	m.routed |= 1 << to.number
+	if m.Author != to.member {
 		w.pending = append(w.pending, d)
 	}
 }

@@ -12,7 +12,8 @@ import (
 
 // signed returns a statement with the signature of a member.
 func (w *network) signed(f wire.Fact, member int) wire.Fact {
-	if f.Author = member; w.nodes[member].config.Sign != nil {
+	f.Author = member
+	if w.nodes[member].config.Sign != nil {
 		f.Signature = w.nodes[member].config.Sign(w.format.Content(f))
 	}
 	return f
@@ -67,7 +68,8 @@ func (w *network) imitation(m *message, staleBy uint64) wire.Fact {
 	if err != nil {
 		return m.Fact
 	}
-	if b.Author = w.faulty.List()[0]; w.traits.Merges { // see host.Admission.Links
+	b.Author = w.faulty.List()[0]
+	if w.traits.Merges { // see host.Admission.Links
 		b.Token = uint64(b.Author)<<48 | b.Token&(1<<48-1)
 	}
 	body, _ := w.sibling(w.keepBody(b), 0, w.oneIn(16))

@@ -74,7 +74,8 @@ func newNetwork(ctx context.Context, c *cluster, weights []consensus.Weight, fau
 	}
 	c.members, c.run = c.weighted(weights), w.runReplica
 	for i := range weights {
-		if n := w.join(ctx, i, correct); faultyMembers.Has(i) {
+		n := w.join(ctx, i, correct)
+		if faultyMembers.Has(i) {
 			n.role = faulty
 		}
 	}

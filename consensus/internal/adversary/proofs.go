@@ -20,7 +20,8 @@ func (s Subject) Proofs(seed uint64) *sim.Report {
 		const heights = 3 // of each epoch
 		size := smallestSize(c.traits) + 1
 		w := newNetwork(ctx, c, equal(size), 0)
-		if w.singly = true; !c.FixedMembers { // three seeds give each magnitude
+		w.singly = true
+		if !c.FixedMembers { // three seeds give each magnitude
 			w.changeAt, w.nextMembers = heights, c.weighted(drawWeights(c.rand, c.traits, size, totalOf(13*seed)))
 		}
 		c.start(ctx, c.nodes...)
@@ -52,7 +53,8 @@ func newProofs(w *network) *proofs {
 	set, errSet := consensus.NewSet(w.members...)
 	first := host.Validators{First: 1, Members: set}
 	second, errNext := first.After(w.changeAt, w.nextMembers)
-	if w.fail(errors.Join(err, errSet, errNext)); w.failure != nil {
+	w.fail(errors.Join(err, errSet, errNext))
+	if w.failure != nil {
 		return nil
 	}
 	p := &proofs{network: w, verifier: verifier.WithKeys(config.Keys), epochs: []host.Validators{first, second}}

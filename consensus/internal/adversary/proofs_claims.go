@@ -39,7 +39,8 @@ func (p *proofs) checkOtherBodies(d wire.Decision) {
 		x.Proof = bytes.ReplaceAll(d.Proof, d.Hashes[i][:], other[:])
 		p.refuse(x, "another body, which its proof names and its votes do not descend from")
 	}
-	if x := d; len(d.Bodies) > 1 {
+	if len(d.Bodies) > 1 {
+		x := d
 		x.Bodies = d.Bodies[:len(d.Bodies)-1]
 		p.refuse(x, "a body left out")
 		x.Bodies = slices.Concat(d.Bodies[1:], d.Bodies[:1])

@@ -87,8 +87,10 @@ func (s *schedule) round(v view) *round {
 		s.target = pick(s.rand, s.nodes...)
 	}
 	r := &round{target: s.target, timely: s.timely, steps: map[step]treatment{}}
-	if s.rounds[v] = r; !s.timely && s.oneIn(s.splitOneIn) {
-		if r.side, r.timely = s.side, !s.oneIn(3); s.splitOneIn > 1 {
+	s.rounds[v] = r
+	if !s.timely && s.oneIn(s.splitOneIn) {
+		r.side, r.timely = s.side, !s.oneIn(3)
+		if s.splitOneIn > 1 {
 			r.side = campaign.Set(s.rand.Uint64())&(1<<len(s.members)-1) | 1<<s.target.number
 		}
 		s.logf("%v: members %v are on one side of a partition", v, r.side)
@@ -128,7 +130,8 @@ func (s *schedule) treatment(v view, of step) treatment {
 	case s.oneIn(s.strayOneIn):
 		t = s.draw(of.source)
 	}
-	if r.steps[of] = t; t.audience != everyone && of.source == genuine {
+	r.steps[of] = t
+	if t.audience != everyone && of.source == genuine {
 		s.logf("%v: in time, a %s reaches %s (the target is %v)", v, of.name, t.audience, r.target)
 	}
 	return t

@@ -105,7 +105,8 @@ func (t *terms) runReplica(ctx context.Context, n *node, c host.Config) error {
 // play waits for a new leader, lets it reign for a while, and disturbs it.
 func (t *terms) play(ctx context.Context, reign time.Duration) {
 	before := t.elected
-	if t.runUntil(ctx, 5*timeout, func() bool { return t.elected != before }); t.elected == nil {
+	t.runUntil(ctx, 5*timeout, func() bool { return t.elected != before })
+	if t.elected == nil {
 		return
 	}
 	leader, other := t.elected, pick(t.rand, t.nodes...)
@@ -213,11 +214,13 @@ func (t *terms) runUntil(ctx context.Context, limit time.Duration, done func() b
 
 // noteLeader requires that a term has one leader.
 func (t *terms) noteLeader(ctx context.Context, n *node) {
-	if t.elected = n; n.replica == nil {
+	t.elected = n
+	if n.replica == nil {
 		return
 	}
 	s, err := stm.Query(ctx, n.replica.Status)
-	if t.fail(err); s.Leader < 0 || s.Members[s.Leader].ID != n.config.Self {
+	t.fail(err)
+	if s.Leader < 0 || s.Members[s.Leader].ID != n.config.Self {
 		return
 	}
 	t.logf("%v leads term %d", n, s.Round)

@@ -75,7 +75,8 @@ func (w *network) heckle(from *node, m *message) {
 	if from.role != twin {
 		return
 	}
-	if m.routed = ^campaign.Set(0); m.proposes() {
+	m.routed = ^campaign.Set(0)
+	if m.proposes() {
 		return
 	}
 	w.logf("the faulty send everyone: %v", m)

@@ -18,7 +18,8 @@ func ruleCommit() rule.Rule[*State] {
 			if leaders := s.nextLeaders(tx, false); leaders != nil {
 				c, batches := s.committed.Get(tx).Next(s.Committee, s.Graph(tx), leaders, s.Depth)
 				proof, vote := s.proof(c)
-				if s.moveTo(tx, c); s.Epoch.Voting() {
+				s.moveTo(tx, c)
+				if s.Epoch.Voting() {
 					s.commitVotes.Say(tx, vote, struct{}{})
 				}
 				tx.Early(rule.Host, host.Decide{Height: c.Height, Bodies: batches, Proof: proof, Cites: []host.Citation{s.commitVote.Cite(vote, struct{}{})}})
@@ -79,7 +80,8 @@ func rulePrune() rule.Rule[*State] {
 
 func (s *State) prune(tx *rule.Tx, c Commit) {
 	s.commitVotes.Floor(tx, CommitVote{Round: c.Round + 1})
-	if s.headers.Floor(tx, c.floor()); s.OnPrune != nil {
+	s.headers.Floor(tx, c.floor())
+	if s.OnPrune != nil {
 		s.OnPrune(tx, c.floor())
 	}
 }

@@ -77,7 +77,8 @@ func (a *Adversary) Held(ctx context.Context, member, author, pool int) (facts [
 	check(a.t, err)
 	for _, signed := range all {
 		f, err := a.Format.DecodeFact(signed.Raw)
-		if check(a.t, err); f.Author == author && f.Pool == pool {
+		check(a.t, err)
+		if f.Author == author && f.Pool == pool {
 			facts = append(facts, f)
 		}
 	}

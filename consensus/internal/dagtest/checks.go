@@ -37,7 +37,8 @@ func Verify[P any](t *testing.T, spec host.Spec[P]) {
 		m := spec.Models[1]
 		m.Steps = 250
 		r := assure.Explore(spec, m, "")
-		if check(t, r.Err); r.Goals == 0 {
+		check(t, r.Err)
+		if r.Goals == 0 {
 			t.Fatal("the walk has reached no decision")
 		}
 	})

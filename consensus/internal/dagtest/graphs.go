@@ -37,7 +37,8 @@ func ParseWith(text string, edit func(dag.Signed) dag.Header) (headers []dag.Sig
 			for _, name := range authors {
 				f := Header(uint64(i+1), name, parents)
 				f.Value = edit(f)
-				if headers, latest[name] = append(headers, f), dag.RefOf(f); unicode.IsLower(name) {
+				headers, latest[name] = append(headers, f), dag.RefOf(f)
+				if unicode.IsLower(name) {
 					current += string(name)
 				}
 			}

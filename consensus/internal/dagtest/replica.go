@@ -15,7 +15,8 @@ import (
 )
 
 func check(t *testing.T, err error) {
-	if t.Helper(); err != nil {
+	t.Helper()
+	if err != nil {
 		t.Fatal(err)
 	}
 }
@@ -72,12 +73,14 @@ func (r *Replica) take(_ context.Context, ms []rule.Message) error {
 	for _, m := range ms {
 		switch x := m.Body.(type) {
 		case host.Entered:
-			if r.Round = x.Round; x.Idle {
+			r.Round = x.Round
+			if x.Idle {
 				r.answers = append(r.answers, host.Work{View: x.View})
 			}
 		case host.Validate:
 			r.Asked = x
-			if v := r.stated[x.Body]; !r.Starved {
+			v := r.stated[x.Body]
+			if !r.Starved {
 				r.answers = append(r.answers, host.Validated{Token: x.Token, Body: x.Body, Valid: true, Bytes: int(v.Bytes), Tick: v.Tick})
 			}
 		case host.Build:

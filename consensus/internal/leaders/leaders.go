@@ -39,7 +39,8 @@ func Draw(set *consensus.Set, seed chain.Hash, n uint64, skipped ...rule.Peer) r
 	draw := Derive(seed, n)
 	ticket, _ := bits.Mul64(binary.BigEndian.Uint64(draw[:]), uint64(total))
 	for member := rule.Peer(0); ; member++ {
-		if weight := uint64(set.At(int(member)).Weight); len(skipped) > 0 && skipped[0] == member {
+		weight := uint64(set.At(int(member)).Weight)
+		if len(skipped) > 0 && skipped[0] == member {
 			skipped = skipped[1:]
 		} else if ticket < weight {
 			return member

@@ -28,8 +28,9 @@ func (s *system) submit(ctx context.Context, node int, command []byte) error {
 	if sv == nil {
 		return errors.Join(err, replog.ErrNotLeader)
 	}
-	if before := s.observed; env.Rand(ctx).IntN(3) == 0 && sv.replica.Read(ctx) == nil {
-		s.observe("read", sv.last, before)
+	beforeRead := s.observed
+	if env.Rand(ctx).IntN(3) == 0 && sv.replica.Read(ctx) == nil {
+		s.observe("read", sv.last, beforeRead)
 	}
 	before := s.observed
 	at, err := sv.replica.Propose(ctx, command)

@@ -162,7 +162,8 @@ func (a *wordApp) Validate(_ context.Context, _ uint64, payload []byte) error {
 
 func (a *wordApp) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {
 	words := strings.Fields(string(d.Payload))
-	if a.applied = append(a.applied, words[1:]...); int(d.Height) > len(a.makers) {
+	a.applied = append(a.applied, words[1:]...)
+	if int(d.Height) > len(a.makers) {
 		a.makers += words[0]
 	}
 	outcome := consensus.Outcome{State: fmt.Append(nil, a.applied), Members: a.changes[d.Height]}

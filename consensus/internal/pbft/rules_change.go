@@ -64,7 +64,8 @@ func ruleInstall(name string) rule.Rule[*State] {
 				s.Complain(tx)
 				s.reports.Say(tx, next, s.lastCommit(tx, next.Round))
 			}
-			if s.enter(tx, next); s.Epoch.Version > 0 {
+			s.enter(tx, next)
+			if s.Epoch.Version > 0 {
 				tx.Early(rule.Host, host.Note{Key: changeNote, Value: fmt.Sprint(next.Height, next.Round)})
 			}
 		})

@@ -15,7 +15,8 @@ func ruleStart(name string) rule.Rule[*State] {
 		func(*rule.Tx, *State, host.Applied) bool { return true },
 		func(tx *rule.Tx, s *State, m host.Applied) {
 			was, last := s.Position(tx), s.decided.Get(tx).Value
-			if s.last.Set(tx, last); m.Height < was.Height {
+			s.last.Set(tx, last)
+			if m.Height < was.Height {
 				s.enter(tx, was)
 				if was == (host.View{Height: s.Epoch.First}) && s.succession.handover.lasting() {
 					s.keepReplaced(tx, notedChange(s.Epoch), s.succession.handover)

@@ -122,20 +122,23 @@ func (a *adversary) list(height uint64, last Value) {
 		v := s.value(s.current(last, at), last.Body, round, Nobody)
 		leader, payloads := v.Leader, []byte{'a' + byte(v.Leader)}
 		if slices.Contains(a.faulty, leader) {
-			if payloads = []byte{'x', 'y', host.InvalidPayload}; height > 1 {
+			payloads = []byte{'x', 'y', host.InvalidPayload}
+			if height > 1 {
 				values = append(values, v)
 			}
 		}
 		for i, payload := range payloads {
 			v.Body = host.ModelBody(last.Body, round, payload)
-			if values = append(values, v); i == 0 && height < a.heights {
+			values = append(values, v)
+			if i == 0 && height < a.heights {
 				a.list(height+1, v)
 			}
 		}
 		for _, author := range a.faulty {
 			for _, v := range values {
 				f := rule.Fact[host.View, Value]{Author: author, Slot: at, Value: v}
-				if a.prepares = append(a.prepares, f); author == leader {
+				a.prepares = append(a.prepares, f)
+				if author == leader {
 					a.proposals = append(a.proposals, f)
 				}
 			}

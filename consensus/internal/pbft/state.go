@@ -136,7 +136,8 @@ func (s *State) enter(tx *rule.Tx, at host.View) {
 
 // wake starts the round timer, unless it runs.
 func (s *State) wake(tx *rule.Tx) {
-	if at := s.Position(tx); s.Idle(tx) {
+	at := s.Position(tx)
+	if s.Idle(tx) {
 		s.timer.Arm(tx, s.Epoch.Timeout(at.Round))
 		tx.Early(rule.Host, host.Entered{View: at, Leader: int(s.Leader(tx))})
 	}

@@ -122,14 +122,16 @@ func (s *succession) replace(t turn, at host.View, byWeight bool) turn {
 	var failed []rule.Peer
 	period := lapsMax * uint64(s.members.Len()-len(t.blacklist))
 	for round := range min(at.Round, period+at.Round%period) {
-		if failed = append(failed, t.leader); !byWeight {
+		failed = append(failed, t.leader)
+		if !byWeight {
 			t.leader = s.inOrder(t)
 		} else if len(t.blacklist)+1 < s.members.Len() {
 			t.leader = leaders.Draw(s.members, leaders.Derive(s.seed, at.Height), round+1, append(slices.Clip(t.blacklist), t.leader)...)
 		}
 		failed = without(failed, t.leader)
 	}
-	if t.decisions = 1; s.turnLength > 0 {
+	t.decisions = 1
+	if s.turnLength > 0 {
 		t.blacklist = s.trim(slices.Concat(t.blacklist, failed))
 	}
 	return t

@@ -135,7 +135,8 @@ func (a app) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome,
 	if d.Payload[1] == 1 {
 		return consensus.Outcome{}, errBad
 	}
-	if c := a.cluster; a.node == 0 {
+	c := a.cluster
+	if a.node == 0 {
 		c.made[d.Payload[0]]++
 		c.faulty = append(c.faulty, d.Faulty...)
 	}

@@ -130,7 +130,8 @@ func (r Roster) Plan(c Change, numbers int) (Roster, []rule.Peer, error) {
 			r.Members, r.Next = append(r.Members, Member{ID: a.ID, Number: r.Next}), (r.Next+1)%limit
 			r.Departed = slices.DeleteFunc(r.Departed, func(id consensus.ID) bool { return id == a.ID })
 		}
-		if r.Members[r.Index(a.ID)].Meta = a.Meta; a.Learner {
+		r.Members[r.Index(a.ID)].Meta = a.Meta
+		if a.Learner {
 			demote = append(demote, a.ID)
 		} else {
 			promote = append(promote, a.ID)
@@ -144,7 +145,8 @@ func (r Roster) Plan(c Change, numbers int) (Roster, []rule.Peer, error) {
 			voters = append(voters, m.Number)
 		}
 	}
-	if slices.Sort(voters); len(voters) == 0 {
+	slices.Sort(voters)
+	if len(voters) == 0 {
 		return Roster{}, nil, errors.New("a cluster needs at least one voter")
 	}
 	return r, voters, nil
@@ -188,7 +190,8 @@ func (r Roster) At(index uint64) Roster {
 	before := r.Members
 	r.Version, r.Members = index+1, nil
 	for _, m := range before {
-		if m.Since = cmp.Or(m.Since, r.Version); m.Leaving && !r.Config.Has(m.Number) {
+		m.Since = cmp.Or(m.Since, r.Version)
+		if m.Leaving && !r.Config.Has(m.Number) {
 			r.Departed = append(slices.Clip(r.Departed), m.ID)
 		} else {
 			r.Members = append(r.Members, m)

@@ -55,7 +55,8 @@ func (n *network) partition(lossy bool) {
 	if lossy && n.random.IntN(4) > 0 {
 		n.queue = slices.DeleteFunc(n.queue, func(m steer.Message) bool { return !n.connected(m.From, m.Process) })
 	}
-	if n.sides = 0; n.random.Float64() < n.split {
+	n.sides = 0
+	if n.random.Float64() < n.split {
 		n.sides = n.random.Uint64()
 	}
 }

@@ -77,7 +77,8 @@ func (k *walk) advance() bool {
 	next, running := c.earliest()
 	if !running || c.tick <= next.deadline {
 		before := c.now
-		if c.now = max(c.now, c.tick); k.move(Clock) {
+		c.now = max(c.now, c.tick)
+		if k.move(Clock) {
 			c.tick = c.now + k.Period.Seconds()
 			return true
 		}

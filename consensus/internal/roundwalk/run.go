@@ -79,7 +79,8 @@ func (m *Model) Run(seed uint64, steps int, r *Result) error {
 		}
 		k := &walk{Model: m, machine: machine, random: rand.New(rand.NewPCG(seed, number))}
 		k.run()
-		if r.Timed = r.Timed || k.steered.HasTimers() || k.clock.tick > 0; k.err != nil {
+		r.Timed = r.Timed || k.steered.HasTimers() || k.clock.tick > 0
+		if k.err != nil {
 			return k.err
 		}
 		if k.panicked {

@@ -68,7 +68,8 @@ func (k *walk) run() {
 	k.network.send(k.steered.Sent())
 	k.clock.update(k.steered.Timers(), k.random)
 	k.check()
-	if k.attack(); k.Goal != nil && k.running() {
+	k.attack()
+	if k.Goal != nil && k.running() {
 		k.stabilize()
 	}
 }
@@ -199,7 +200,8 @@ func (k *walk) upgrade(process int) bool {
 	if k.Upgrade == nil || k.upgraded[process] || !k.running() {
 		return false
 	}
-	if k.reopen(process, true); !k.try(steer.Step{Kind: steer.Crash, Process: process}) {
+	k.reopen(process, true)
+	if !k.try(steer.Step{Kind: steer.Crash, Process: process}) {
 		k.reopen(process, false)
 		return false
 	}
@@ -233,7 +235,8 @@ func (k *walk) violation() *explore.Violation {
 		if e.upgrade {
 			told = fmt.Sprintf("%v SWITCHES to the new version", k.World.Peers[e.Process])
 		}
-		if k.machine.Do(e.label); len(k.machine.Then()) > 0 {
+		k.machine.Do(e.label)
+		if len(k.machine.Then()) > 0 {
 			told += ", then " + strings.Join(k.machine.Then(), ", ")
 		}
 		v.Story = append(v.Story, told)

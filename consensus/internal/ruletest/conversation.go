@@ -39,7 +39,8 @@ func (c Conversation[P]) Run(script func(*Member[P])) error {
 	})
 	m := new(Member[P])
 	err := tabletest.Run(tabletest.Replace(table, c.Replace...), 0, func(running *tabletest.Member[P]) {
-		if m.Member = running; c.Stored != nil {
+		m.Member = running
+		if c.Stored != nil {
 			m.Do(c.Stored)
 		}
 		m.announcePeers()
@@ -82,7 +83,8 @@ func (m *Member[P]) ExpectState(get func(*rule.Tx, P) any, want any) {
 
 // Equal requires two values to print alike.
 func (m *Member[P]) Equal(want, got any) {
-	if m.checks++; m.err == nil && fmt.Sprint(want) != fmt.Sprint(got) {
+	m.checks++
+	if m.err == nil && fmt.Sprint(want) != fmt.Sprint(got) {
 		m.err = fmt.Errorf("expectation %d: got %+v, want %+v", m.checks, got, want)
 	}
 }

@@ -29,7 +29,8 @@ func HopperShare(leader func(host.Epoch) rule.Peer) float64 {
 		before := e.Rotation
 		e.Number, e.First, e.Applied, e.Seed = e.Number+1, e.First+1, e.First, chain.HashOf(e.Seed[:])
 		for _, set := range sets {
-			if e.Members, e.Rotation = set, before.Change(set); leader(e)%2 == 1 {
+			e.Members, e.Rotation = set, before.Change(set)
+			if leader(e)%2 == 1 {
 				led++
 				break
 			}

@@ -127,7 +127,8 @@ func (l *loan) fill(ctx context.Context, at *stm.Var[cursor], pass int) error {
 		if n+1 < l.chunks() {
 			return add(sealed)
 		}
-		if last = sealed; chain != l.Digest {
+		last = sealed
+		if chain != l.Digest {
 			return ErrNotRepeatable
 		}
 		return nil

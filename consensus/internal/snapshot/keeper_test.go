@@ -128,7 +128,8 @@ func TestMoreReceiversThanCursorsAllResume(t *testing.T) {
 				for range 100 {
 					began := env.Now(ctx)
 					answer, err := k.ask(ctx, request{from: n, count: 1, id: l.ID()}.encode())
-					if require.LessOrEqual(t, env.Now(ctx).Sub(began), readLimit); len(answer) > 0 || err != nil {
+					require.LessOrEqual(t, env.Now(ctx).Sub(began), readLimit)
+					if len(answer) > 0 || err != nil {
 						return errors.Join(err, l.checkChunk(n, answer))
 					}
 					require.NoError(t, env.Sleep(ctx, time.Second))

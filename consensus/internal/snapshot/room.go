@@ -24,7 +24,8 @@ func (s *Store) Room(ctx context.Context) error {
 	disk, ok := s.store.(interface {
 		DiskSpace() (free, total uint64, err error)
 	})
-	if need := s.lacking.bytes + s.lacking.bytes/16; ok && env.Now(ctx).Before(s.lacking.until) {
+	need := s.lacking.bytes + s.lacking.bytes/16
+	if ok && env.Now(ctx).Before(s.lacking.until) {
 		if free, _, err := disk.DiskSpace(); err == nil && free < need {
 			return fmt.Errorf("snapshot: receiving it takes %d bytes, and the disk has %d free; enlarge the disk", need, free)
 		}

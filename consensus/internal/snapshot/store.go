@@ -210,7 +210,8 @@ func (s *Store) prune(ctx context.Context, keep func(record) bool) error {
 			return err
 		}
 		err = s.remove(ctx, victim.record)
-		if victim.Release(ctx); err != nil {
+		victim.Release(ctx)
+		if err != nil {
 			return err
 		}
 	}

@@ -67,7 +67,8 @@ func (s *Scheme) Combine(signers []int, signatures []string) string {
 	for i, signer := range signers {
 		numerator, denominator, own := fr.One(), fr.One(), abscissa(signer)
 		for _, other := range signers {
-			if x := abscissa(other); other != signer {
+			x := abscissa(other)
+			if other != signer {
 				numerator.Mul(&numerator, &x)
 				denominator.Mul(&denominator, x.Sub(&x, &own))
 			}

@@ -66,7 +66,8 @@ func (g Group) Parts(raw Sharing) ([]Part, error) {
 	}
 	var dealers []uint16
 	for _, p := range x.Parts {
-		if dealers = append(dealers, p.Dealer); !g.ascending(p.Open) {
+		dealers = append(dealers, p.Dealer)
+		if !g.ascending(p.Open) {
 			return nil, fmt.Errorf("the open shares of dealer %d are not ascending and below %d", p.Dealer, g.Members)
 		}
 	}

@@ -50,7 +50,8 @@ func (p pool) without(nth int) (rest pool) {
 func pools(origin, others Mempool) func(*Config) {
 	return func(c *Config) {
 		gossipOnly(c)
-		if c.Mempool = others; c.Self == idOf(0) {
+		c.Mempool = others
+		if c.Self == idOf(0) {
 			c.Mempool = origin
 		}
 	}

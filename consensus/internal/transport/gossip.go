@@ -177,7 +177,8 @@ func (g *gossip) commit(ctx context.Context) {
 		for _, s := range [...]*sink{p.sink, p.control} {
 			if s != nil && len(s.pending) > 0 {
 				records := s.pending
-				if s.pending = nil; s.features&featureBundles != 0 {
+				s.pending = nil
+				if s.features&featureBundles != 0 {
 					records = bundle(records)
 				}
 				g.effects.add(func(tx *stm.Tx) { s.out.put(tx, records...) })

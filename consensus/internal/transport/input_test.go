@@ -160,7 +160,8 @@ func TestStreamsOfOnePeerAreBounded(t *testing.T) {
 				must(err)
 				l := newLink(w.ctx, fetchKind, table.Initiator, p2p.Conn{Stream: stream})
 				defer l.abort()
-				if links = append(links, l); greet {
+				links = append(links, l)
+				if greet {
 					must(cmp.Or(w.nodes[1].greet(w.ctx, l), l.Flush()))
 				}
 			}

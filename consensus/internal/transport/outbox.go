@@ -36,7 +36,8 @@ func (o outbox) put(tx *stm.Tx, records ...[]byte) {
 	for ; n < len(records) && b.count < outboxRecordsMax && b.bytes < outboxBytesMax; n++ {
 		b.count, b.bytes = b.count+1, b.bytes+len(records[n])
 	}
-	if b.records = records; n < len(records) {
+	b.records = records
+	if n < len(records) {
 		b.records = slices.Clone(records[:n])
 	}
 	if n > 0 {

@@ -154,7 +154,8 @@ func (ps *payloadSet) loadPayload(ctx context.Context, p *payload) (ok bool) {
 
 // complete sets the data of a payload that did not come in parts, and fills in those that match.
 func (p *payload) complete(data []byte) {
-	if p.data, p.draft = data, nil; data == nil {
+	p.data, p.draft = data, nil
+	if data == nil {
 		p.data = []byte{}
 	}
 	if m := p.manifest; m != nil && m.size == len(data) {

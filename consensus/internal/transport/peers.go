@@ -35,7 +35,8 @@ func (p *peer) negotiate() {
 	if p == nil || p.sink == nil {
 		return
 	}
-	if p.sink.features = 0; p.subscription != nil {
+	p.sink.features = 0
+	if p.subscription != nil {
 		p.sink.features = features(p.subscription.near.salt)
 	}
 }

@@ -225,7 +225,8 @@ func (r *factRelay) repairRequest(ctx context.Context, subsets bool) []byte {
 // repair sends a peer our heights and the current facts that it lacks.
 func (r *factRelay) repair(ctx context.Context, p *peer, known summary) {
 	s := p.sink
-	if s.tellAt = r.clock.now; known.height < r.seen.heights.last {
+	s.tellAt = r.clock.now
+	if known.height < r.seen.heights.last {
 		s.told = heights{} // a full outbox may have dropped them
 	}
 	if known.height+farBehind <= r.seen.heights.last {

@@ -218,7 +218,8 @@ func (r *Router) accept(ctx context.Context, k kind, in p2p.Incoming) {
 		if group.transport == nil {
 			return refuseGroup(l, theirs)
 		}
-		if r.countUngreeted(ctx, in.Peer, -1); banned {
+		r.countUngreeted(ctx, in.Peer, -1)
+		if banned {
 			return nil
 		}
 		r.noteSpeaker(ctx, in.Peer)

@@ -85,7 +85,8 @@ func (r *routing) editNeighbour(ctx context.Context, id consensus.ID, change fun
 		all := r.neighbours.Get(tx)
 		n, _ := all.Get(id)
 		n.senders = slices.Clone(n.senders)
-		if change(&n); len(n.senders)+n.receivers == 0 {
+		change(&n)
+		if len(n.senders)+n.receivers == 0 {
 			r.neighbours.Set(tx, all.Delete(id))
 		} else {
 			r.neighbours.Set(tx, all.Set(id, n))

@@ -59,7 +59,8 @@ func TestGuestsDoNotHoldUpPayloads(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, besideGuests(c.members, silent), func(w *world) {
 				w.within(time.Second, w.nodes[:3], w.propose(0, noise(0, c.size)))
-				if g := w.nodes[2].gossip; c.late {
+				g := w.nodes[2].gossip
+				if c.late {
 					must(g.events.post(w.ctx, func(context.Context) { g.peers.find(peerOf(1)).fetcher.suspectUntil = g.clock.now.Add(time.Hour) }))
 				}
 				for i := range byte(3) {

@@ -113,7 +113,8 @@ func (u *audit) moreSeeds(walked []base) error {
 		name, steps := u.Deep[i].Name, 0
 		for n := range uint64(u.Seeds - 1) {
 			r := walk(&b.world, u.Seed+1+n, b.steps, hooks{})
-			if steps += r.Transitions; r.failed() {
+			steps += r.Transitions
+			if r.failed() {
 				return u.failure("%s, seed %d, without a mutation: %w", name, u.Seed+1+n, r.Err)
 			}
 		}
@@ -180,7 +181,8 @@ func (u *audit) coverage(bases []base) (err error) {
 	}
 	gap := func(key, what string) {
 		why, listed := u.Listed[key]
-		if u.print("%s %s", what, why); !listed {
+		u.print("%s %s", what, why)
+		if !listed {
 			err = errors.Join(err, u.failure("%s, and Listed[%q] gives no reason", what, key))
 		}
 	}
@@ -201,7 +203,8 @@ func (u *audit) coverage(bases []base) (err error) {
 func (u *audit) mutate(searched, walked []base) (failed error) {
 	var score Score
 	all, byWalks := conjunctsOf(slices.Concat(searched, walked)), 0
-	if n := len(all); u.SkipListed {
+	n := len(all)
+	if u.SkipListed {
 		all = slices.DeleteFunc(all, func(c Conjunct) bool { _, listed := u.Listed[c.Rule+"/"+c.Name]; return listed })
 		u.print("this short run skips %d conjuncts that are listed with a reason", n-len(all))
 	}

@@ -38,7 +38,8 @@ func (u *audit) forgetEach(bases []base) (failed error) {
 func (u *audit) without(bases []base, cell string) error {
 	for _, b := range bases {
 		var r Result
-		if b.world.Forget = cell; b.walked {
+		b.world.Forget = cell
+		if b.walked {
 			r = Walk(b.world, u.Seed, b.steps)
 		} else {
 			r = Run(b.world)

@@ -59,7 +59,8 @@ func walk(w *rule.World[any], seed uint64, steps int, h hooks) Result {
 		res = k.res
 		res.Depth = max(res.Depth, len(k.labels))
 		h.collect(&res, k.m)
-		if number, empty = number+1, empty+1; len(k.labels) > 0 {
+		number, empty = number+1, empty+1
+		if len(k.labels) > 0 {
 			empty = 0
 		}
 	}

@@ -52,7 +52,8 @@ func TestWalkStopsWithinAFewSteps(t *testing.T) {
 	stop, seen := errors.New("stop"), 0
 	w := twoPhaseWorld()
 	w.Progress = func(states int) error {
-		if seen = states; states > 100 {
+		seen = states
+		if states > 100 {
 			return stop
 		}
 		return nil

@@ -68,7 +68,8 @@ func (m *member) runRules(ctx context.Context) error {
 	if err == nil {
 		err = m.module.Run(ctx)
 	}
-	if m.module = nil; ctx.Err() == nil {
+	m.module = nil
+	if ctx.Err() == nil {
 		m.fail(err)
 	}
 	return nil
@@ -124,7 +125,8 @@ func (m *member) sentTo(to rule.Peer) (bodies []any) {
 }
 
 func (m *member) expect(got, want []any) {
-	if m.checks++; !slices.EqualFunc(got, want, reflect.DeepEqual) {
+	m.checks++
+	if !slices.EqualFunc(got, want, reflect.DeepEqual) {
 		m.fail(fmt.Errorf("expectation %d: got %s, want %s", m.checks, describe(got), describe(want)))
 	}
 }

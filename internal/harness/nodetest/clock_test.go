@@ -39,7 +39,8 @@ func jumpClock(c *cluster, atStart bool) {
 	if atStart {
 		c.Crash(3)
 	}
-	if c.At[3].StepClock(4 * time.Hour); atStart {
+	c.At[3].StepClock(4 * time.Hour)
+	if atStart {
 		c.Start(3)
 	}
 	c.Sleep(40 * time.Second)

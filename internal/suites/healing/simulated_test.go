@@ -168,7 +168,8 @@ func (c *cluster) restore(i int, all bool) {
 		c.await("a checkpoint that is new enough", func() bool {
 			checkpoint = c.Checkpoint(0)
 			err := c.Rejoin(i, checkpoint, cfg)
-			if c.Wipe(i); errors.Is(err, recovery.ErrTooOld) {
+			c.Wipe(i)
+			if errors.Is(err, recovery.ErrTooOld) {
 				c.Sleep(2 * time.Second)
 				return false
 			}
@@ -188,7 +189,8 @@ func (c *cluster) restore(i int, all bool) {
 		if _, err = store.Restore(c.Ctx, st, bytes.NewReader(checkpoint)); err == nil {
 			err = recovery.Rejoin(c.Ctx, st, cfg)
 		}
-		if c.Must(m.PowerLoss(c.Ctx)); !errors.Is(err, errKilled) {
+		c.Must(m.PowerLoss(c.Ctx))
+		if !errors.Is(err, errKilled) {
 			c.NoError(err)
 			return
 		}

@@ -191,12 +191,14 @@ func TestUnsafeCatchUpWaitsForAPin(t *testing.T) {
 			simulateNamed(t, test.protocol, func(c *cluster) {
 				var pin chain.Hash
 				c.adjust = func(i int, cfg *config) {
-					if cfg.JoinBlock = pin; i == victim && test.configure != nil {
+					cfg.JoinBlock = pin
+					if i == victim && test.configure != nil {
 						test.configure(cfg)
 					}
 				}
 				c.Start(0, 1, 2, victim)
-				if c.Reach(6, victim); test.before != nil {
+				c.Reach(6, victim)
+				if test.before != nil {
 					test.before(c)
 				}
 				c.strand()

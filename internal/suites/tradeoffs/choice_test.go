@@ -67,7 +67,8 @@ func backlog(t *testing.T, protocol string, validators int, crashed ...int) (p p
 			took := c.timed(func() {
 				c.Await(0, "a block", func(tx *stm.Tx, n *replica) bool { return n.Selection(tx).State.applied[i+1] })
 			})
-			if p.took, p.longest = p.took+took, max(p.longest, took); took >= timeout {
+			p.took, p.longest = p.took+took, max(p.longest, took)
+			if took >= timeout {
 				p.stalls++
 			}
 		}
@@ -93,7 +94,8 @@ func TestTendermintSurvivesAnOperatorWhoForksRaft(t *testing.T) {
 			c.bond(0, 0, 1)
 			c.bond(2, 0, 1)
 			c.Sleep(10 * timeout)
-			if c.Equal(forks, min(c.Height(0), c.Height(2)) > 0 && c.Tip(0) != c.Tip(2)); !forks {
+			c.Equal(forks, min(c.Height(0), c.Height(2)) > 0 && c.Tip(0) != c.Tip(2))
+			if !forks {
 				c.Crash(4, 5)
 				c.Heal()
 				c.Agree(1, 0, 1, 2, 3)

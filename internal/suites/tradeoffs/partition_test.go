@@ -52,7 +52,8 @@ func (c *cluster) unite(t *testing.T) {
 	took := c.timed(func() { c.Agree(1, c.All()...) })
 	t.Logf("one tip after %v, at height %d", took, c.Height(0))
 	c.LessOrEqual(took, healingMax+c.transfer)
-	if height := c.Height(0); c.entry.FinalityLags() {
+	height := c.Height(0)
+	if c.entry.FinalityLags() {
 		for _, i := range c.All() {
 			c.Await(i, "finality", func(tx *stm.Tx, n *replica) bool { return n.Finalized(tx).BlockNo >= height })
 		}

@@ -106,7 +106,8 @@ func (w *network) chain(n *server) (blocks []api.Block) {
 		for i := range page {
 			page[i].Author = "" // the first two releases lack this key
 		}
-		if blocks = append(blocks, page...); len(page) < api.BlocksMax {
+		blocks = append(blocks, page...)
+		if len(page) < api.BlocksMax {
 			return blocks
 		}
 	}

@@ -68,7 +68,8 @@ func (h *handler) batchRoute(node BatchSubmitter) Route {
 				result.Status, result.Error = statusOf(&InvalidError{err})
 				continue
 			}
-			if result.Hash, result.Status = chain.HashOf(raw), http.StatusAccepted; len(raw) > TxBytesMax {
+			result.Hash, result.Status = chain.HashOf(raw), http.StatusAccepted
+			if len(raw) > TxBytesMax {
 				result.Status, result.Error = http.StatusRequestEntityTooLarge, fmt.Sprintf("tx has %d bytes, limit is %d", len(raw), TxBytesMax)
 				continue
 			}
@@ -143,7 +144,8 @@ func (c *Client) SubmitBatch(ctx context.Context, raws [][]byte) []error {
 	}
 	errs := make([]error, len(raws))
 	for i := range errs {
-		if errs[i] = err; err == nil && answer.Results[i].Status != http.StatusAccepted {
+		errs[i] = err
+		if err == nil && answer.Results[i].Status != http.StatusAccepted {
 			errs[i] = &StatusError{answer.Results[i].Status, Printable(answer.Results[i].Error)}
 		}
 	}

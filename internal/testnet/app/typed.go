@@ -97,7 +97,8 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 func (t typed[S, X]) join(ctx context.Context, p *Prepared, l Links) (asked bool, err error) {
 	c := t.config(p, l)
 	if c.Decode == nil {
-		if err = node.ErrNotJoined; cmp.Or(c.JoinValidators, c.JoinBlock) != (chain.Hash{}) || c.JoinBlockFrom != nil {
+		err = node.ErrNotJoined
+		if cmp.Or(c.JoinValidators, c.JoinBlock) != (chain.Hash{}) || c.JoinBlockFrom != nil {
 			err = node.ErrPinnedJoin
 		}
 		return false, fmt.Errorf("%w: the ledger cannot decode a state", err)

@@ -43,7 +43,8 @@ func (p *program) newCompare() *cobra.Command {
 	jsonFlag(cmd, &asJSON)
 	options := p.fieldFlags(cmd, p.app.Options)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if o.Ledger = options(); ownFlagGiven(f, "budget") {
+		o.Ledger = options()
+		if ownFlagGiven(f, "budget") {
 			o.Budget = budget
 		}
 		return p.compare(cmd.Context(), o, dir, asJSON)

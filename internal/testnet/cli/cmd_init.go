@@ -77,7 +77,8 @@ func (p *program) newInit() *cobra.Command {
 	f.StringVar(&o.deploy.Name, "name", deployNameDefault, "with --deploy: name of the project and prefix of its objects")
 	f.StringVar(&o.deploy.Image, "image", cmp.Or(defaults.Image, deployImageDefault), "with --deploy: container image of this program")
 	cmd.MarkFlagsMutuallyExclusive("deploy", "hosts")
-	if p.stateFlag(cmd, &o.params.From); p.app.CheckState != nil {
+	p.stateFlag(cmd, &o.params.From)
+	if p.app.CheckState != nil {
 		f.StringVar(&o.params.From.Keys, "keys-from", "", "reuse the keys in this network's directory; with --state, validators keep their weights")
 		f.Func("weights", "give the validators these `weights`, such as 5,3,1 (default: 1 each, or those of --state)", func(list string) (err error) {
 			o.params.Weights, err = parseWeights(list)

@@ -56,7 +56,8 @@ func TestNewNodeReplacesAValidator(t *testing.T) {
 	target, err := url.Parse(second.ready.HTTP)
 	require.NoError(t, err)
 	liar := httptest.NewServer(&httputil.ReverseProxy{Transport: &http.Transport{DisableKeepAlives: true}, Rewrite: func(r *httputil.ProxyRequest) {
-		if r.SetURL(target); strings.HasPrefix(r.In.URL.Path, "/proof/") {
+		r.SetURL(target)
+		if strings.HasPrefix(r.In.URL.Path, "/proof/") {
 			r.Out.URL.Path = "/proof/" + made.Account
 		}
 	}})

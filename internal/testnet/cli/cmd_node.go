@@ -125,7 +125,8 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 				return err
 			}
 		}
-		if err := p.serveNode(running, s, n, cfg); running.Err() == nil {
+		err := p.serveNode(running, s, n, cfg)
+		if running.Err() == nil {
 			return err
 		}
 		return nil

@@ -81,7 +81,8 @@ func (p *program) serveSigner(ctx context.Context, s *registry.Scope, o signerOp
 	}
 	defer env.AfterFunc(ctx, func() { _ = server.Close() })()
 	fmt.Fprintf(p.stdout, "signing with key %v at %s\n", key.Public(), o.socket)
-	if err := server.Serve(listener); ctx.Err() == nil {
+	err = server.Serve(listener)
+	if ctx.Err() == nil {
 		return err
 	}
 	return nil

@@ -32,7 +32,8 @@ func refreshManifests(dir string, g chain.Genesis) (string, error) {
 	raw, _ := base64.StdEncoding.DecodeString(string(entry[1])) // the next step fails too
 	old, err := chain.DecodeGenesis(raw)
 	restarted := old
-	if restarted.Start = g.Start; err != nil || restarted.Hash() != g.Hash() {
+	restarted.Start = g.Start
+	if err != nil || restarted.Hash() != g.Hash() {
 		return path, fmt.Errorf("its entry %s is not a genesis of this network", home.GenesisFile)
 	}
 	text = bytes.ReplaceAll(text, entry[1], base64.StdEncoding.AppendEncode(nil, g.Bytes()))

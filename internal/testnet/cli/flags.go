@@ -30,11 +30,13 @@ func tuningFlags(f *pflag.FlagSet, t *home.Tuning) {
 	f.Uint32Var(&t.Rules, "rules", 0, "switch the network to this version of the consensus rules, once a quorum asks for it")
 	f.Uint64Var(&t.RulesSlot, "rules-slot", 0, "switch an existing BABE chain to its newer rules at this slot; the same on all nodes")
 	f.Func("rules-ceiling", "never switch beyond this `version` of the consensus rules (default: none)", func(text string) error {
-		if t.RulesCeiling = nil; text == "none" {
+		t.RulesCeiling = nil
+		if text == "none" {
 			return nil
 		}
 		version, err := strconv.ParseUint(text, 10, 32)
-		if t.RulesCeiling = new(uint32(version)); err != nil {
+		t.RulesCeiling = new(uint32(version))
+		if err != nil {
 			return errors.New(`want a version from 0, or "none"`)
 		}
 		return nil

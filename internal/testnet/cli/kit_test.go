@@ -35,7 +35,8 @@ func isolated(ctx context.Context, args ...string) (status int, stdout, stderr s
 	var out, errs strings.Builder
 	cmd := exec.CommandContext(ctx, os.Args[0], onAnyPorts(args)...)
 	cmd.Stdout, cmd.Stderr = &out, &errs
-	if err := cmd.Run(); cmd.ProcessState == nil {
+	err := cmd.Run()
+	if cmd.ProcessState == nil {
 		return -1, "", err.Error()
 	}
 	return cmd.ProcessState.ExitCode(), out.String(), errs.String()

@@ -22,7 +22,8 @@ func (f valueFormat) answerPage(verb, query, value string, height uint64) *displ
 		v = parseJSON(value)
 	}
 	table := f.tableOf(query)
-	if entries := v.member("entries"); isListing(v) {
+	entries := v.member("entries")
+	if isListing(v) {
 		page.Line("%s %s at block %d.", verb, display.Count(len(entries.members), "entry", "entries"), height)
 		f.addEntries(page, entries.members, table)
 		if next := v.member("next").text; next != "" {

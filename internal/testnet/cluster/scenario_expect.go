@@ -94,7 +94,8 @@ func (e expectation) run(ctx context.Context, n Network) error {
 		return errors.New("no node is running")
 	}
 	if e.within == 0 {
-		if e.within = n.Patience; e.Field != "transactions" {
+		e.within = n.Patience
+		if e.Field != "transactions" {
 			e.within += 3 * time.Duration(e.count) * n.Slot
 		}
 	}

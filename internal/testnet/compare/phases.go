@@ -37,7 +37,8 @@ func (w *world) measure(ctx context.Context) error {
 		{crashFault, slices.Contains(w.options.Faults, crashFault) && w.entry.Tolerates(w.result.Nodes) > 0, w.crash},
 	} {
 		if phase.applies {
-			if w.phase = phase.name; w.result.Nodes > meshMax { // each phase takes a while
+			w.phase = phase.name
+			if w.result.Nodes > meshMax { // each phase takes a while
 				w.printer.print(0, w.result, w.phase+" phase")
 			}
 			if err := cmp.Or(phase.run(ctx), stm.Do(ctx, w.checkConduct)); err != nil {

@@ -102,7 +102,8 @@ func (g grid) writeText(text *strings.Builder) {
 		for _, line := range part.Rows {
 			text.WriteString(line.Protocol)
 			for i, c := range line.Cells {
-				if text.WriteString("\t" + c.Value); c.Range != "" && (i == latencyColumn || i == throughputColumn) {
+				text.WriteString("\t" + c.Value)
+				if c.Range != "" && (i == latencyColumn || i == throughputColumn) {
 					fmt.Fprintf(text, " (%s)", c.Range)
 				}
 			}

@@ -54,7 +54,8 @@ func (s *source) update(ctx context.Context, n Node, known map[chain.Hash]api.He
 			last.Silent, last.Error = true, api.Printable(n.URL+" does not answer: "+err.Error())
 		}
 	}
-	if last.Name = cmp.Or(n.Name, last.Status.Name, n.URL); last.Silent {
+	last.Name = cmp.Or(n.Name, last.Status.Name, n.URL)
+	if last.Silent {
 		s.renewed = time.Time{}
 		return
 	}

@@ -50,7 +50,8 @@ func (d *Dashboard) timeline(r *http.Request) ([]lane, error) {
 func laneOf(ctx context.Context, n nodeState, height uint64) lane {
 	l := lane{Node: n.Name, Self: n.Consensus.Self}
 	if n.Silent {
-		if l.Note = n.State; n.State == Running {
+		l.Note = n.State
+		if n.State == Running {
 			l.Note = "no answer"
 		}
 		return l

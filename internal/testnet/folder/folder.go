@@ -57,7 +57,8 @@ func Listen(ctx context.Context, s *registry.Scope, dir string, cfg replica.Conf
 	if dir == "" {
 		return replica.Listen(ctx, s, cfg)
 	}
-	if cfg.Dir = StoreDir(dir); cfg.CatchUp.PinRemedy == "" {
+	cfg.Dir = StoreDir(dir)
+	if cfg.CatchUp.PinRemedy == "" {
 		cfg = withRemedies(cfg, Place{Home: dir})
 	}
 	cfg.StateFile = cmp.Or(cfg.StateFile, filepath.Join(dir, home.StateFile))

@@ -36,7 +36,8 @@ func Accounts(dir string) (readable []Account, failed error) {
 	names, failed := AccountNames(dir)
 	for _, name := range names {
 		key, err := ReadKey(AccountFile(dir, name))
-		if failed = errors.Join(failed, err); err == nil {
+		failed = errors.Join(failed, err)
+		if err == nil {
 			readable = append(readable, Account{name, key})
 		}
 	}

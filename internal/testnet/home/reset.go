@@ -67,7 +67,8 @@ func readMember(folder string, g chain.Genesis) (NodeConfig, error) {
 	if err != nil {
 		return NodeConfig{}, err
 	}
-	if own.Start = g.Start; own.Hash() != g.Hash() {
+	own.Start = g.Start
+	if own.Hash() != g.Hash() {
 		return NodeConfig{}, fmt.Errorf("%s belongs to another network: move it away first", folder)
 	}
 	return ReadConfig(folder)

@@ -26,7 +26,8 @@ func (n *lossyTarget) SubmitBatch(_ context.Context, raws [][]byte) []error {
 	n.requests, n.largest = n.requests+1, max(n.largest, len(raws))
 	errs := make([]error, len(raws))
 	for i, raw := range raws {
-		if status, _ := n.post(raw); n.requests%3 == 0 {
+		status, _ := n.post(raw)
+		if n.requests%3 == 0 {
 			errs[i] = errors.New("no answer")
 		} else if status != http.StatusAccepted {
 			errs[i] = &api.StatusError{Status: status}

@@ -101,7 +101,8 @@ func (l *Load) Report() Report {
 	r := l.report
 	r.Accepted, r.OnChain = l.book.accepted, l.book.onChain
 	r.SlotsP50, r.SlotsP99 = l.book.latencies.quantile(0.50), l.book.latencies.quantile(0.99)
-	if ended := l.ended; !l.began.IsZero() {
+	ended := l.ended
+	if !l.began.IsZero() {
 		if ended.IsZero() {
 			ended = l.clock.Now()
 		}

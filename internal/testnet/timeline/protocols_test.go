@@ -51,7 +51,8 @@ func startWatched(c *nodetest.Cluster[coin.State, coin.Transfer]) *Recorder {
 	funds, err := coin.EncodeAllocations(nodetest.Funds(1, 100))
 	c.Must(err)
 	c.Genesis.Ledger, c.BeforeStart = funds, func(i int, cfg *node.Config[coin.State, coin.Transfer]) {
-		if cfg.K = 256; i == 0 {
+		cfg.K = 256
+		if i == 0 {
 			run := cfg.Engine.Run
 			cfg.Engine.Run = func(ctx context.Context, tree *node.Tree) error { return run(ruletap.With(ctx, r), tree) }
 			cfg.Trace.Chain, cfg.Trace.Consensus = r.Chain, r.Consensus

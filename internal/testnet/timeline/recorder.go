@@ -38,7 +38,8 @@ func (r *Recorder) Read(ctx context.Context, height, tip uint64) api.Timeline {
 	now := env.Now(ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.until = now.Add(lease); !r.on.Swap(true) {
+	r.until = now.Add(lease)
+	if !r.on.Swap(true) {
 		r.tip, r.history.open(tip+1).Partial = tip, true
 	}
 	return r.history.at(height)
@@ -64,7 +65,8 @@ func (r *Recorder) Consensus(ctx context.Context, e host.Event) {
 	}
 	s := api.Step{Kind: api.StepHost, Name: string(e.Kind), Round: e.Round}
 	if e.Kind == host.EventFact {
-		if s.Kind, s.Name = api.StepVote, e.Step; e.Body != (chain.Hash{}) {
+		s.Kind, s.Name = api.StepVote, e.Step
+		if e.Body != (chain.Hash{}) {
 			s.Kind = api.StepProposal
 		}
 	}

@@ -134,7 +134,8 @@ func (c child) take(ctx context.Context, status api.Status) error {
 			continue
 		}
 		m.recent = slices.Concat(m.recent[:max(0, len(m.recent)-1)], page)
-		if m.recent = m.recent[max(0, len(m.recent)-app.K):]; len(page) < api.BlocksMax {
+		m.recent = m.recent[max(0, len(m.recent)-app.K):]
+		if len(page) < api.BlocksMax {
 			break
 		}
 	}

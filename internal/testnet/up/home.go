@@ -57,7 +57,8 @@ func (r *run) check() (err error) {
 	if err := o.validate(r.app); err != nil {
 		return err
 	}
-	if r.rate = o.Load; o.Scenario != nil {
+	r.rate = o.Load
+	if o.Scenario != nil {
 		if r.script, err = o.Scenario.Check(cluster.Target{App: r.app, Nodes: o.Nodes + o.FullNodes, Simulated: o.Simulate}); err != nil {
 			return err
 		}

@@ -46,7 +46,8 @@ func TestForkAfterTheGoal(t *testing.T) {
 			o := Options{Nodes: 2, limits: limits{settle: tc.settle}}
 			o.Consensus = tc.consensus
 			o.plant.launch = func(l *cluster.Launch) {
-				if announce := l.Up; l.Index == 1 {
+				announce := l.Up
+				if l.Index == 1 {
 					l.Up = func(ctx context.Context, in cluster.Instance) error {
 						tc.node.Handle, in.Handle = in.Handle, &tc.node
 						return announce(ctx, in)

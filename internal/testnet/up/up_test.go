@@ -74,7 +74,8 @@ func TestPlantedViolation(t *testing.T) {
 	t.Parallel()
 	s, err := planted(t, Options{Nodes: 1, plant: plant{running: func(ctx context.Context, n *network) error { return n.cluster.Restart(ctx, 0) },
 		launch: func(l *cluster.Launch) {
-			if announce := l.Up; l.Previous.URL == "" {
+			announce := l.Up
+			if l.Previous.URL == "" {
 				l.Up = func(ctx context.Context, in cluster.Instance) error {
 					in.Handle = accusing{in.Handle}
 					return announce(ctx, in)

@@ -143,7 +143,8 @@ func (a Area) delete(ctx context.Context, from, to string) error {
 			if err != nil {
 				return local(err)
 			}
-			if b.Delete(e.Key); b.Len() == deletesMax {
+			b.Delete(e.Key)
+			if b.Len() == deletesMax {
 				from = string(e.Key)
 				break
 			}

@@ -119,7 +119,8 @@ func TestRecordCoversAllThatIsCompiled(t *testing.T) {
 		m := newModule(t)
 		require.Empty(t, m.freeze("v1", firstVersion(0)))
 		m.write(c.file, c.content)
-		if failure := m.check("v1", firstVersion(0)); c.changed == "" {
+		failure := m.check("v1", firstVersion(0))
+		if c.changed == "" {
 			require.Empty(t, failure)
 		} else {
 			require.Contains(t, failure, "v1 is frozen, but has changed in "+c.changed)

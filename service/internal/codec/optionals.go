@@ -28,7 +28,8 @@ func (s *Schema) Optionals(bytesMax int) Optionals {
 				queue = append(queue, place{f.shape, at.parent})
 				continue
 			}
-			if queue = append(queue, place{f.shape, string(f.key)}); (f.nillable() || f.indirect) && len(list)+4 <= bytesMax {
+			queue = append(queue, place{f.shape, string(f.key)})
+			if (f.nillable() || f.indirect) && len(list)+4 <= bytesMax {
 				list = binary.BigEndian.AppendUint32(list, fieldID([]byte(at.parent), f.key))
 			}
 		}

@@ -113,7 +113,8 @@ func (s *Schema) Decode(raw []byte, pointer any, check Check) error {
 		return err
 	}
 	p := pruner{in: raw, exact: check == Exact, discard: true}
-	if p.value(s.root, nil); p.err == nil && check == Exact {
+	p.value(s.root, nil)
+	if p.err == nil && check == Exact {
 		s.Normalize(pointer)
 	}
 	return p.err

@@ -83,7 +83,8 @@ func (b *shapeBuilder) shapeOf(t reflect.Type) *shape {
 	case mapKind:
 		s.key, s.elem = b.shapeOf(t.Key()), b.shapeOf(t.Elem())
 	case pointerKind, listKind:
-		if s.elem = b.shapeOf(t.Elem()); t.Kind() == reflect.Array {
+		s.elem = b.shapeOf(t.Elem())
+		if t.Kind() == reflect.Array {
 			s.length = t.Len()
 		}
 	case structKind:
@@ -122,7 +123,8 @@ func (b *shapeBuilder) describeLeaf(s *shape) {
 	if s.kind == scalarKind {
 		e := encoder{library: b.library}
 		e.scalar(zero)
-		if s.zero = e.out; zero.CanInt() || zero.CanUint() || zero.CanFloat() {
+		s.zero = e.out
+		if zero.CanInt() || zero.CanUint() || zero.CanFloat() {
 			s.length = s.typ.Bits()
 		}
 		return

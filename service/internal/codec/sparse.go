@@ -93,7 +93,8 @@ func (e *encoder) scalar(v reflect.Value) {
 // time writes the zero time as text too. As null, a pointer to it would decode to nil.
 func (e *encoder) time(v reflect.Value) (zero bool) {
 	t, _ := reflect.TypeAssert[time.Time](v)
-	if t = normalTime(t); e.form != Sparse {
+	t = normalTime(t)
+	if e.form != Sparse {
 		e.out = cbor.AppendInt(cbor.AppendInt(e.out, t.Unix()), int64(t.Nanosecond()))
 		return t.IsZero()
 	}
@@ -165,7 +166,8 @@ func (e *encoder) fields(s *shape, v reflect.Value, depth int) (zero bool) {
 			continue
 		}
 		start := len(e.out)
-		if e.out = append(e.out, f.key...); e.value(f.shape, value, depth) && !f.indirect {
+		e.out = append(e.out, f.key...)
+		if e.value(f.shape, value, depth) && !f.indirect {
 			e.out = e.out[:start]
 		} else {
 			count++

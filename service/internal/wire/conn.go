@@ -36,7 +36,8 @@ func (c *conn) observe(_ *p2p.Session, step table.Step) error {
 	if step.Bytes <= smallBytes {
 		return nil
 	}
-	if c.grown = true; step.Sent || c.admit == nil {
+	c.grown = true
+	if step.Sent || c.admit == nil {
 		return nil
 	}
 	return c.admit(step.Bytes)

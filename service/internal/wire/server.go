@@ -95,7 +95,8 @@ func (s *Server) open(ctx context.Context, peer p2p.PeerID, stranger bool) accou
 		if !found {
 			a.requests, a.responses = gate.NewSemaphore(s.config.RequestBytes), gate.NewSemaphore(s.config.ResponseBytes)
 		}
-		if a.streams++; stranger {
+		a.streams++
+		if stranger {
 			s.strangerStreams.Set(tx, s.strangerStreams.Get(tx)+1)
 		}
 		s.accounts.Set(tx, s.accounts.Get(tx).Set(peer, a))

@@ -48,7 +48,8 @@ func TestLocateFetchesAncestorsOneByOne(t *testing.T) {
 			s.Add(missing)
 		}
 		pending, outlook := s.Locate(3, b.Hash)
-		if require.Equal(t, want, outlook); want == Ready {
+		require.Equal(t, want, outlook)
+		if want == Ready {
 			require.Equal(t, []*Body{a, b}, pending)
 		}
 		_, outlook = s.Locate(4, b.Hash)

@@ -24,7 +24,8 @@ func reopen(t *testing.T, st store.Store) (l *Log, unapplied *Decision) {
 	space := records.Space{Store: st, Protocol: "test"}
 	require.NoError(t, space.Commit(t.Context(), new(store.Batch)))
 	tip, found, err := ReadTip(st, space.Key(records.Tip))
-	if require.NoError(t, err); !found {
+	require.NoError(t, err)
+	if !found {
 		members, err := consensus.NewSet(consensus.Member{ID: "a", Weight: 1})
 		require.NoError(t, err)
 		tip = FirstTip(chain.Hash{}, members)

@@ -170,7 +170,8 @@ func (l *Log) Jump(ctx context.Context, at Tip, decision []byte) error {
 	if err := space.Commit(ctx, b); err != nil {
 		return err
 	}
-	if l.tip = at; before.Epoch != at.Epoch {
+	l.tip = at
+	if before.Epoch != at.Epoch {
 		err = ForgetRules(ctx, space, before.Epoch)
 	}
 	return errors.Join(err, l.deleteBelow(ctx, at.Height)) // the log has no gaps

@@ -41,7 +41,8 @@ func PutFirst(space records.Space, b *store.Batch, raw []byte) error {
 	if _, marked := unmark(old); marked {
 		return putMarked(space, b, raw)
 	}
-	if b.Put(space.Key(records.Genesis), raw); errors.Is(err, store.ErrNotFound) {
+	b.Put(space.Key(records.Genesis), raw)
+	if errors.Is(err, store.ErrNotFound) {
 		return nil
 	}
 	return err

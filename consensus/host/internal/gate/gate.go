@@ -149,7 +149,8 @@ func (g *Gate) Add(f *Fact) {
 	if f.Kind.Conflict != nil {
 		g.byAuthor[f.Author] = append(g.byAuthor[f.Author], f)
 	}
-	if v.spoken.Add(f.Author, true); v.spoken.Any() >= g.thresholds.Witness {
+	v.spoken.Add(f.Author, true)
+	if v.spoken.Any() >= g.thresholds.Witness {
 		g.Reach(f.View) // a correct member is there
 	}
 }

@@ -85,7 +85,8 @@ func (s Space) DeleteRange(ctx context.Context, from, to []byte) error {
 			if err != nil {
 				return err
 			}
-			if b.Delete(e.Key); b.Len() == DeletesMax {
+			b.Delete(e.Key)
+			if b.Len() == DeletesMax {
 				break
 			}
 		}

@@ -91,7 +91,8 @@ func (r *Relay) sendWhole(f *gate.Fact) bool {
 		}
 		raws = append(raws, b.Raw)
 	}
-	if whole := wire.NewWhole(f.Signed.Raw, raws); f.Author == r.self {
+	whole := wire.NewWhole(f.Signed.Raw, raws)
+	if f.Author == r.self {
 		r.own = r.own.Add(whole)
 	} else {
 		r.relayed = r.relayed.Add(whole)
@@ -124,7 +125,8 @@ func (r *Relay) Repeat(n uint) {
 
 // Cut lets the feeds forget what preceded the previous cut. Call it after each decision.
 func (r *Relay) Cut() {
-	if r.own, r.relayed = r.own.Cut(), r.relayed.Cut(); r.facts.End()-r.facts.Begun() >= periodMin {
+	r.own, r.relayed = r.own.Cut(), r.relayed.Cut()
+	if r.facts.End()-r.facts.Begun() >= periodMin {
 		r.facts = r.facts.Cut()
 	}
 }

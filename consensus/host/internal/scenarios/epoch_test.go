@@ -232,7 +232,8 @@ func TestRestartRemembersTheStatesThatBodiesCommitTo(t *testing.T) {
 	for _, persistent := range []bool{true, false} {
 		withToys(t, chainedToy(), func(n *toyNet) {
 			x, format := n.nodes[4], toyFormat(chain.Hash{}, "toy")
-			if x.config.SnapshotEvery = 3; persistent {
+			x.config.SnapshotEvery = 3
+			if persistent {
 				x.config.App = storingToyApp{x.app}
 			}
 			n.start(4)

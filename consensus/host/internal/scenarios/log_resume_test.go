@@ -114,7 +114,8 @@ func TestPendingCommandsDoNotHoldUpASnapshot(t *testing.T) {
 			submit := func(count, bytes int) error {
 				log, err := n.Leader(ctx)
 				for ; count > 0 && err == nil; count-- {
-					if _, err = log.Submit(ctx, make([]byte, bytes)); bytes == 0 {
+					_, err = log.Submit(ctx, make([]byte, bytes))
+					if bytes == 0 {
 						err = errors.Join(err, env.Sleep(ctx, time.Second))
 					}
 				}

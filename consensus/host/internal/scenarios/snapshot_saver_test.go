@@ -145,7 +145,8 @@ func TestRepeatableViewIsSentAndExportedWithoutACopy(t *testing.T) {
 	for _, p := range []host.Protocol{raft.Protocol(), zab.Protocol(), kraft.Protocol()} {
 		var machines [3]lendingCounter
 		cluster := assure.Cluster{Protocol: p, Members: 3, Configure: func(node int, c *host.Config) {
-			if c.Log.Machine, c.Log.SnapshotEvery, c.Log.Trailing = &machines[node], 8, 1; node < 2 {
+			c.Log.Machine, c.Log.SnapshotEvery, c.Log.Trailing = &machines[node], 8, 1
+			if node < 2 {
 				c.Store = &smallStore{Store: c.Store}
 			}
 		}}

@@ -104,7 +104,8 @@ func TestValidatorBehindThePrunedLogFetchesASnapshot(t *testing.T) {
 			var apps [4]*streamedApp
 			runStreamed(t, 5, func(node int) consensus.App {
 				app := like
-				if apps[node] = &app; node == 0 {
+				apps[node] = &app
+				if node == 0 {
 					app.lie = 1
 				}
 				return &app
@@ -146,7 +147,8 @@ func (s *smallStore) Get(key []byte) ([]byte, error) {
 // A validator that is behind has nothing else to write, and must still stop.
 func TestStoreFailsDuringASnapshotTransfer(t *testing.T) {
 	cluster := assure.Cluster{Protocol: jolteon.Protocol(), Members: 4, Configure: func(node int, c *host.Config) {
-		if c.App, c.SnapshotEvery, c.Keep = new(streamedApp), 5, 5; node == 3 {
+		c.App, c.SnapshotEvery, c.Keep = new(streamedApp), 5, 5
+		if node == 3 {
 			c.Store = &smallStore{Store: c.Store}
 		}
 	}}

@@ -82,7 +82,8 @@ func (a *toyApp) Apply(ctx context.Context, d consensus.Decided) (out consensus.
 	}
 	a.calls++
 	a.applied, a.proofs[d.Height], a.faulty = append(a.applied, string(d.Payload)), d.Proof, append(a.faulty, d.Faulty...)
-	if out.State = a.at(len(a.applied)).State; len(a.applied) == a.changeAt {
+	out.State = a.at(len(a.applied)).State
+	if len(a.applied) == a.changeAt {
 		out.Members = toyMembers(5)
 	}
 	return out, nil

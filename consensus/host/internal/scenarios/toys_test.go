@@ -162,7 +162,8 @@ func chainedToy() host.Family[*toy] {
 			return tx.Given("next", b.Height == p.head.Get(tx).Height+1) &&
 				tx.Given("quorum", p.votes.Weight(tx, b.Height, b) >= uint64(consensus.TwoThirds(p.Members.Total())))
 		}, func(tx *rule.Tx, p *toy, b toyBlock) {
-			if p.head.Set(tx, b); b.Height > p.First {
+			p.head.Set(tx, b)
+			if b.Height > p.First {
 				tx.Early(rule.Host, host.Decide{Height: b.Height - 1, Bodies: []chain.Hash{b.Parent}, Cites: []host.Citation{p.voteKind.Cite(b.Height, b)}})
 			}
 		}),
@@ -246,7 +247,8 @@ func samplingToy() host.Family[*toy] {
 			}
 		}),
 		toyOn("count", func(tx *rule.Tx, p *toy, c toyChit) {
-			if p.count.Set(tx, p.count.Get(tx)+1); p.count.Get(tx) >= 3 && c.Height == p.head.Get(tx).Height+1 {
+			p.count.Set(tx, p.count.Get(tx)+1)
+			if p.count.Get(tx) >= 3 && c.Height == p.head.Get(tx).Height+1 {
 				p.count.Set(tx, 0)
 				p.head.Set(tx, c.toyBlock)
 				tx.Early(rule.Host, host.Decide{Height: c.Height, Bodies: []chain.Hash{c.Body}})

@@ -55,7 +55,8 @@ func (t mapTable[V]) get(tx *stm.Tx, key string) (record, error) {
 }
 
 func (t mapTable[V]) put(tx *stm.Tx, key string, r record) error {
-	if t.remove(tx, key); r.Tag == "" {
+	t.remove(tx, key)
+	if r.Tag == "" {
 		t.plain.Set(tx, key, t.narrow(r))
 	} else {
 		t.tagged.Set(tx, key, t.narrow(r))

@@ -112,7 +112,8 @@ func completeGenesis(doc types.GenesisDoc) (_ types.GenesisDoc, err error) {
 
 // After returns the state before the first block.
 func (g Genesis) After(r *pb.InitChainResponse) (s State, err error) {
-	if s = g.State; len(r.AppHash) > 0 {
+	s = g.State
+	if len(r.AppHash) > 0 {
 		s.AppHash = r.AppHash
 	}
 	if s.Params, err = s.updatedParams(r.ConsensusParams); err != nil {

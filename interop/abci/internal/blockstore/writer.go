@@ -79,7 +79,8 @@ func (w *Writer) PutResults(ctx context.Context, b blocks.Block, r pb.FinalizeBl
 // Flush applies the current batch and waits for it, or returns the first error.
 func (w *Writer) Flush(ctx context.Context, d store.Durability) error {
 	batch := w.Batch
-	if w.Batch = new(store.Batch); w.Err != nil {
+	w.Batch = new(store.Batch)
+	if w.Err != nil {
 		return w.Err
 	}
 	ticket, err := w.store.Apply(ctx, batch, d)

@@ -120,7 +120,8 @@ func FuzzQuery(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		if s, err := NewSearch(Txs, text); err == nil {
 			c.find(t, text)
-			if want, _ := query.MustCompile(text).Matches(attributes); !strings.Contains(text, "''") { // CometBFT equates a type with ''
+			want, _ := query.MustCompile(text).Matches(attributes)
+			if !strings.Contains(text, "''") { // CometBFT equates a type with ''
 				require.Equal(t, want, s.Matches(attributes))
 			}
 		}

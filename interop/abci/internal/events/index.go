@@ -127,7 +127,8 @@ func (x Index) Add(ctx context.Context, height int64, r *pb.FinalizeBlockRespons
 	var undo []byte
 	for t, positions := range p {
 		batch.PutShared(t.key(height), positions)
-		if undo = append(undo, t[:]...); batch.SizeBytes() >= batchBytes {
+		undo = append(undo, t[:]...)
+		if batch.SizeBytes() >= batchBytes {
 			batch.PutShared(undoKey(height, part), undo)
 			if err := x.apply(ctx, batch); err != nil {
 				return err

@@ -50,7 +50,8 @@ func (r *Server) broadcastEvidence(c *jsonrpc.Context, e evidenceJSON) (*results
 func (r *Server) accuseAll(ctx context.Context, found []blocks.DoubleHeader) error {
 	refusal := errors.New("no validator of that height has signed both headers")
 	for _, d := range found {
-		if err := r.Accuse(ctx, d); refusal != nil {
+		err := r.Accuse(ctx, d)
+		if refusal != nil {
 			refusal = err
 		}
 	}

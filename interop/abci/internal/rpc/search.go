@@ -81,7 +81,8 @@ func (r *Server) search(ctx context.Context, q events.Request, show func([]event
 		for attempt := 1; ; attempt++ {
 			first, err := r.earliest(ctx)
 			var items []events.Item
-			if q.First = max(q.First, first.Height); err == nil {
+			q.First = max(q.First, first.Height)
+			if err == nil {
 				items, total, err = r.index.Find(ctx, q)
 			}
 			if err == nil {
@@ -212,7 +213,8 @@ func (r *Server) showTxs(items []events.Item, prove bool) (shown []*results.Resu
 			}
 		}
 		tx := &results.ResultTx{Height: at.Height, Index: uint32(at.Position), Tx: b.Txs[at.Position]}
-		if tx.Hash = tx.Tx.Hash(); prove {
+		tx.Hash = tx.Tx.Hash()
+		if prove {
 			tx.Proof = proofs[at.Position]
 		}
 		tx.TxResult, err = r.Blocks.ResultAt(at.Height, at.Position)

@@ -148,7 +148,8 @@ func (c *websocketClient) forward(ctx context.Context, message []byte) error {
 	}
 	request.Host = c.host
 	var answer bodyRecorder
-	if c.calls.ServeHTTP(&answer, request); answer.Len() == 0 { // a request without an ID
+	c.calls.ServeHTTP(&answer, request)
+	if answer.Len() == 0 { // a request without an ID
 		return nil
 	}
 	return c.write(ctx, websocket.TextMessage, answer.Bytes())

@@ -140,7 +140,8 @@ func (p *Pool) AddAll(ctx context.Context, txs [][]byte, from p2p.PeerID) (outco
 		for i, raw := range txs {
 			e := Entry{Raw: raw, hash: sha256.Sum256(raw), From: from}
 			err := p.admissible(e, room, s.Height)
-			if outcomes = append(outcomes, admission{Err: err}); errors.Is(err, ErrFull) {
+			outcomes = append(outcomes, admission{Err: err})
+			if errors.Is(err, ErrFull) {
 				break
 			} else if err == nil {
 				p.known[e.hash], p.bytes = true, p.bytes+len(raw)
@@ -151,7 +152,8 @@ func (p *Pool) AddAll(ctx context.Context, txs [][]byte, from p2p.PeerID) (outco
 		var accepted []Entry
 		for i, e := range candidates {
 			o := &outcomes[positions[i]]
-			if o.Err = err; err == nil {
+			o.Err = err
+			if err == nil {
 				if o.verdict, e.gas = verdicts[i], verdicts[i].GasWanted; o.verdict.IsOK() {
 					o.Err = room.check(e)
 				}
@@ -165,7 +167,8 @@ func (p *Pool) AddAll(ctx context.Context, txs [][]byte, from p2p.PeerID) (outco
 			e.Sequence = p.sequence
 			accepted = append(accepted, e)
 		}
-		if height = s.Height; len(accepted) > 0 {
+		height = s.Height
+		if len(accepted) > 0 {
 			p.entries.Store(ctx, append(p.entries.Load(ctx), accepted...))
 		}
 		return nil
@@ -230,7 +233,8 @@ func (p *Pool) Reap(ctx context.Context, s blocks.State) (txs [][]byte) {
 		if room.check(e) != nil || len(txs) == blocks.BlockTxsMax {
 			break
 		}
-		if room.bytes -= int64(len(e.Raw) + blocks.TxOverhead); room.gas >= 0 {
+		room.bytes -= int64(len(e.Raw) + blocks.TxOverhead)
+		if room.gas >= 0 {
 			room.gas -= e.gas
 		}
 		txs = append(txs, e.Raw)

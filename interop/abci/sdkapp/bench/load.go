@@ -94,7 +94,8 @@ func connect(ctx context.Context, tasks *errgroup.Group, url string) (*endpoint,
 	}
 	n := &endpoint{HTTP: client}
 	for !n.ready(ctx) {
-		if time.Sleep(100 * time.Millisecond); ctx.Err() != nil {
+		time.Sleep(100 * time.Millisecond)
+		if ctx.Err() != nil {
 			return nil, fmt.Errorf("waiting for %s: %w", url, ctx.Err())
 		}
 	}

@@ -45,7 +45,8 @@ func (o options) measure(ctx context.Context, dir string, s setting, txs [][][]b
 			var output bytes.Buffer
 			process := exec.CommandContext(ctx, args[0], args[1:]...)
 			process.Stdout, process.Stderr = &output, &output
-			if err := process.Run(); ctx.Err() == nil || process.ProcessState == nil {
+			err := process.Run()
+			if ctx.Err() == nil || process.ProcessState == nil {
 				return fmt.Errorf("%q has ended: %v\n%s", args, err, output.Bytes()[max(0, output.Len()-2000):])
 			}
 			cpu[i] = process.ProcessState.UserTime() + process.ProcessState.SystemTime()

@@ -44,7 +44,8 @@ func (x Index) load(id string) (n node) {
 	n.branch, n.items, raw = raw[0] == branchTag, make([]item, 0, itemsMax+1), raw[1:]
 	for raw != "" {
 		var it item
-		if it.key, raw = cutText(raw); n.branch {
+		it.key, raw = cutText(raw)
+		if n.branch {
 			it.child, raw = cutText(raw)
 		}
 		n.items = append(n.items, it)
@@ -62,7 +63,8 @@ func (x Index) save(id string, n node) {
 		raw[0] = branchTag
 	}
 	for _, it := range n.items {
-		if raw = appendText(raw, it.key); n.branch {
+		raw = appendText(raw, it.key)
+		if n.branch {
 			raw = appendText(raw, it.child)
 		}
 	}

@@ -15,7 +15,8 @@ type mapStore map[string]string
 func (m mapStore) Get(key string) string { return m[key] }
 
 func (m mapStore) Set(key, value string) {
-	if m[key] = value; value == "" {
+	m[key] = value
+	if value == "" {
 		delete(m, key)
 	}
 }

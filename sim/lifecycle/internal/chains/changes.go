@@ -56,7 +56,8 @@ func (w *network) leave(ctx context.Context, r *rand.Rand) error {
 // retire turns off the machines of validators that have left. The network must be healthy.
 func (w *network) retire(ctx context.Context) error {
 	for _, m := range w.membersWhere(func(m *member) bool { return m.leaving && m.stake.most == 0 }) {
-		if m.wanted = false; !w.tolerable() {
+		m.wanted = false
+		if !w.tolerable() {
 			m.wanted = true
 			continue
 		}
@@ -73,7 +74,8 @@ func (w *network) retire(ctx context.Context) error {
 func (w *network) restartEach(ctx context.Context, r *rand.Rand, nodes []*member, change func(*member)) error {
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	for _, m := range nodes {
-		if change(m); m.busy && m.node == nil {
+		change(m)
+		if m.busy && m.node == nil {
 			continue // the change takes effect at its next start
 		}
 		if err := w.reserve(ctx, m); err != nil {
@@ -157,7 +159,8 @@ func (w *network) halt(ctx context.Context, r *rand.Rand) error {
 	}
 	w.haltAt = w.history.height() + chain.BlockNo(w.finalityLag()+12+r.IntN(8))
 	w.Logf(ctx, "all nodes restart, and will halt at block %d", w.haltAt)
-	if restartAll(); err != nil {
+	restartAll()
+	if err != nil {
 		return err
 	}
 	err = w.await(ctx, oracleHalt, w.patience()+w.timeFor(w.finalityLag()+20), func() error {
@@ -189,7 +192,8 @@ type rulesPlan struct {
 }
 
 func (p rulesPlan) apply(t *home.Tuning) {
-	if t.Rules = p.ready; p.capped {
+	t.Rules = p.ready
+	if p.capped {
 		t.RulesCeiling = new(uint32)
 	}
 }

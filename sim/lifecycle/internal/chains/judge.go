@@ -82,7 +82,8 @@ func (w *network) judge(ctx context.Context) error {
 		}
 		return err
 	})
-	if goal = w.history.height(); err == nil {
+	goal = w.history.height()
+	if err == nil {
 		err = w.await(ctx, oracleCatchUp, w.patience(), healthy)
 	}
 	for _, m := range w.present() {

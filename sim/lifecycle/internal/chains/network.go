@@ -124,7 +124,8 @@ func (w *network) found(ctx context.Context) (err error) {
 		m := w.newMember(ctx, i, home.NodeName(i))
 		m.wanted, m.account = i < machines-spares, w.newAccount(m.key, false)
 		w.members, w.accounts = append(w.members, m), append(w.accounts, m.account)
-		if public := m.key.Public(); i < w.validators {
+		public := m.key.Public()
+		if i < w.validators {
 			w.genesis.Keys = append(w.genesis.Keys, public[:])
 		}
 	}
@@ -139,7 +140,8 @@ func (w *network) found(ctx context.Context) (err error) {
 		w.addDust()
 	}
 	p := w.ledger.Releases[0].Params(home.Params{}, w.ledger.genesisOptions(w.epochSlots))
-	if w.genesis.Network = p.Network; p.Ledger != nil {
+	w.genesis.Network = p.Network
+	if p.Ledger != nil {
 		w.genesis.Ledger, err = p.Ledger(w.genesis, w.funded())
 	}
 	if err != nil {

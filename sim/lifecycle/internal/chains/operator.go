@@ -38,7 +38,8 @@ func (w *network) operate(ctx context.Context, m *member) error {
 		if m.wanted && !m.busy {
 			m.busy = true
 			err := w.tend(ctx, m)
-			if m.busy = false; err != nil {
+			m.busy = false
+			if err != nil {
 				return err
 			}
 		}

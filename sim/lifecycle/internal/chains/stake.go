@@ -33,7 +33,8 @@ func (w *network) settleStake(ctx context.Context, epoch ledger.Epoch) {
 		if open := len(m.account.open()) > 0; open || m.stake.unseen {
 			m.stake.at, m.stake.unseen = env.Now(ctx), open
 		}
-		if m.stake.include(weight); len(m.account.open()) == 0 && !env.Now(ctx).Before(m.stake.at.Add(delay)) {
+		m.stake.include(weight)
+		if len(m.account.open()) == 0 && !env.Now(ctx).Before(m.stake.at.Add(delay)) {
 			m.stake = stake{least: weight, most: weight, asked: weight}
 		}
 		w.expectSlash(m)
@@ -58,7 +59,8 @@ func (w *network) tolerable() bool {
 			away += m.stake.most
 			continue
 		}
-		if working += m.stake.least; m.index < w.validators {
+		working += m.stake.least
+		if m.index < w.validators {
 			producers++
 		}
 		if m.stake.least > 0 {
@@ -110,7 +112,8 @@ func (w *network) canStake() bool {
 // askWeight lets a member change its weight, unless that could leave the network without a quorum.
 func (w *network) askWeight(ctx context.Context, m *member, weight uint64) bool {
 	before := m.stake
-	if m.stake.include(weight); !w.tolerable() || weight == before.asked || m.accused || m.upgrading || len(m.account.open()) > 0 {
+	m.stake.include(weight)
+	if !w.tolerable() || weight == before.asked || m.accused || m.upgrading || len(m.account.open()) > 0 {
 		m.stake = before
 		return false
 	}

@@ -41,7 +41,8 @@ func (w *network) observe(ctx context.Context) error {
 					return err
 				}
 			}
-			if n := m.node; m.answers() && !m.lying && m.habits == nil {
+			n := m.node
+			if m.answers() && !m.lying && m.habits == nil {
 				if err := w.watchHealth(ctx, m, n); err != nil {
 					return err
 				}
@@ -83,7 +84,8 @@ func (w *network) watchHealth(ctx context.Context, m *member, n *app.Node) error
 	var progress, base chain.Tip
 	var ready bool
 	conditions := query(ctx, func(tx *stm.Tx) []health.Condition {
-		if progress, base, ready = n.Core.Finalized(tx), n.Chain.Base(tx), m.health.Ready(tx) == nil; w.protocol.byDepth() {
+		progress, base, ready = n.Core.Finalized(tx), n.Chain.Base(tx), m.health.Ready(tx) == nil
+		if w.protocol.byDepth() {
 			progress = n.Core.Tip(tx)
 		}
 		return m.health.Conditions(tx)
@@ -93,7 +95,8 @@ func (w *network) watchHealth(ctx context.Context, m *member, n *app.Node) error
 	}
 	var kinds []health.Kind
 	for _, c := range conditions {
-		if kinds = append(kinds, c.Kind); !slices.Contains(m.watch.conditions, c.Kind) {
+		kinds = append(kinds, c.Kind)
+		if !slices.Contains(m.watch.conditions, c.Kind) {
 			w.Reach(pathOf(c.Kind))
 		}
 	}

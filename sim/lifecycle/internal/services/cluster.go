@@ -61,7 +61,8 @@ func (c *cluster) voters() []*member {
 func (c *cluster) roster() string {
 	var names []string
 	for _, m := range c.members {
-		if names = append(names, m.name); m.learner {
+		names = append(names, m.name)
+		if m.learner {
 			names[len(names)-1] += " (learner)"
 		}
 	}

@@ -80,7 +80,8 @@ func (h *history) stateAt(index uint64) *digest {
 func (w *world) judgeState(m *member, index uint64, state digest) {
 	h := m.cluster.history
 	if h.first == nil && len(h.entries) == 0 {
-		if h.first, h.peak = &state, state.Bytes; h.from != nil {
+		h.first, h.peak = &state, state.Bytes
+		if h.from != nil {
 			w.judgeRestored(m, index, state)
 		}
 	}
@@ -146,7 +147,8 @@ func (w *world) judgeAnswer(c *command, result any, err error) bool {
 		c.uncertain = true
 		return false
 	case applied && (err == nil || rejected && !c.premature):
-		if w.floor = max(w.floor, e.index); outcome(result, err) != e.result {
+		w.floor = max(w.floor, e.index)
+		if outcome(result, err) != e.result {
 			w.violate("results", "command %d has returned %+v and %v, which Apply has not at index %d", c.id, result, err, e.index)
 		}
 		return true

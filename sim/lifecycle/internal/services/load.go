@@ -61,7 +61,8 @@ func (w *world) dial(ctx context.Context, s *registry.Scope, r *rand.Rand, name 
 // withClient runs f with a new client of the voters, unless the run has ended.
 func (w *world) withClient(ctx context.Context, r *rand.Rand, f func(context.Context, *client)) {
 	w.together(ctx, func(ctx context.Context, s *registry.Scope) {
-		if c := w.dial(ctx, s, r, "a client", service.ClientConfig{Peers: addresses(w.voters())}); ctx.Err() == nil {
+		c := w.dial(ctx, s, r, "a client", service.ClientConfig{Peers: addresses(w.voters())})
+		if ctx.Err() == nil {
 			f(ctx, c)
 		}
 	})

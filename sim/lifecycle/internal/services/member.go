@@ -122,7 +122,8 @@ func (m *member) live(ctx context.Context) error {
 		return p.serve(ctx, s)
 	})
 	network.Leave()
-	if m.process = nil; ctx.Err() == nil && !m.mayStop {
+	m.process = nil
+	if ctx.Err() == nil && !m.mayStop {
 		w.violate("members keep running", "%s has stopped: %v", m, err)
 	}
 	return err

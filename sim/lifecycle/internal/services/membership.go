@@ -168,7 +168,8 @@ func (w *world) transfer(ctx context.Context, r *rand.Rand) {
 	w.withClient(ctx, r, func(ctx context.Context, c *client) {
 		err := w.within(ctx, progressTimeouts, func(ctx context.Context) error { return c.TransferLeadership(ctx, to.id) })
 		w.logf("the operator transfers the leadership to %s: %s", to, w.named(fmt.Sprint(err)))
-		if w.disturbed = w.now(); err == nil {
+		w.disturbed = w.now()
+		if err == nil {
 			w.Reach(pathLeadership)
 		}
 		if w.alone && (err != nil || w.leader(ctx) != to) {

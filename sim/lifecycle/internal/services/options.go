@@ -70,7 +70,8 @@ func (o options) tune(c *host.Config) {
 	l := &c.Log
 	l.SnapshotEvery, l.Trailing, l.Heartbeat, l.Lease = o.SnapshotEvery, o.Keep, o.Heartbeat, o.Lease
 	l.MessageBytes, l.FlightBytes, l.CatchUpBytes = o.MessageBytes, o.FlightBytes, o.CatchUpMax
-	if self := c.Self; c.Sign != nil { // signatures would take most of the time
+	self := c.Self
+	if c.Sign != nil { // signatures would take most of the time
 		c.Sign, c.Verify = func(content []byte) []byte { return hashSignature(self, content) }, verifyHashes
 	}
 }

@@ -79,7 +79,8 @@ func (w *world) discrepancy(ctx context.Context) (oracle, detail string) {
 			return "members catch up", fmt.Sprintf("%s is down", m)
 		}
 		s := peek(ctx, p.replica.Status)
-		if w.judgeVersion(w.cluster, s.Version); s.Commands < w.last() || len(s.Members) == 0 {
+		w.judgeVersion(w.cluster, s.Version)
+		if s.Commands < w.last() || len(s.Members) == 0 {
 			return "members catch up", fmt.Sprintf("%s has %d of %d commands", m, s.Commands, w.last())
 		}
 		if wrong := w.misreport(m, s, leader); wrong != "" {

@@ -48,7 +48,8 @@ func (p *process) state(tx *stm.Tx) (d digest, _ error) {
 }
 
 func (p *process) restored() {
-	if p.unchecked = true; p.replica != nil {
+	p.unchecked = true
+	if p.replica != nil {
 		p.member.w.Reach(pathTransfer)
 	} else {
 		p.member.w.Reach(pathRestart)

@@ -62,7 +62,8 @@ func (w *world) loseQuorum(_ context.Context, r *rand.Rand) {
 				m.losePower(ctx)
 			}
 		})
-		if best := w.salvage(ctx, survivors); ctx.Err() == nil {
+		best := w.salvage(ctx, survivors)
+		if ctx.Err() == nil {
 			w.Reach(pathFenced)
 			w.restore(ctx, r, best)
 		}
@@ -76,7 +77,8 @@ func (w *world) salvage(ctx context.Context, survivors []*member) (best *backup)
 		w.logf("the operator fences %s", m)
 		err := m.do(ctx, progressTimeouts, func(ctx context.Context, p *process) error { return p.replica.Fence(ctx) })
 		s, _ := m.status(ctx)
-		if floor = max(floor, s.Commands); err != nil || !s.Fenced {
+		floor = max(floor, s.Commands)
+		if err != nil || !s.Fenced {
 			w.violate("operations complete", "Fence has returned %v on %s, whose state is: %s", err, m, s.State)
 		}
 	}
@@ -85,7 +87,8 @@ func (w *world) salvage(ctx context.Context, survivors []*member) (best *backup)
 		if err != nil {
 			w.violate("operations complete", "Backup has failed on the fenced %s: %v", m, err)
 		}
-		if b.floor = floor; best == nil || cmp.Or(cmp.Compare(b.Term, best.Term), cmp.Compare(b.Index, best.Index)) > 0 {
+		b.floor = floor
+		if best == nil || cmp.Or(cmp.Compare(b.Term, best.Term), cmp.Compare(b.Index, best.Index)) > 0 {
 			best = b
 		}
 	}
@@ -112,7 +115,8 @@ func (w *world) restore(ctx context.Context, r *rand.Rand, b *backup) {
 // judgeRestored takes the first state of a restored cluster, which follows an index.
 func (w *world) judgeRestored(m *member, index uint64, state digest) {
 	b := m.cluster.from
-	if b.unapplied = b.uncommitted && index < b.floor; !b.uncommitted && index < b.floor+b.skip {
+	b.unapplied = b.uncommitted && index < b.floor
+	if !b.uncommitted && index < b.floor+b.skip {
 		w.violate("nothing is lost", "%s is restored up to index %d; the backup must reach %d, and SkipIndexes is %d", m, index, b.floor, b.skip)
 	}
 	if index >= b.floor+b.skip {

@@ -49,7 +49,8 @@ func (w *world) upgrade(ctx context.Context, r *rand.Rand) {
 			deploy(some, next, to)
 			w.burst(ctx, r, 8, 0, w.timeouts(10))
 			deploy(some, old, from)
-			if w.Reach(pathRollback); oneIn(r, 2) {
+			w.Reach(pathRollback)
+			if oneIn(r, 2) {
 				return
 			}
 		}

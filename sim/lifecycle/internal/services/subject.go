@@ -60,7 +60,8 @@ func Subjects(name string, protocols []host.Protocol, vary Vary, releases func(*
 			return nil, errors.New("a protocol of the Service is nil")
 		}
 		protocol, traits := p.Describe()
-		if canonical = canonical || traits.Byzantine; traits.Forks {
+		canonical = canonical || traits.Byzantine
+		if traits.Forks {
 			return nil, fmt.Errorf("a Service needs final decisions, and %s has forks", protocol)
 		}
 		run := func(ctx context.Context, t *trial.Trial, hasLiars bool) error {

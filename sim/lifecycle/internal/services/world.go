@@ -75,7 +75,8 @@ func (w *world) run(ctx context.Context) error {
 	w.logf("options %+v", w.options)
 
 	r := w.Rand("founding")
-	if w.release = pick(r, 0, 0, r.IntN(len(w.releases))); w.OldRules {
+	w.release = pick(r, 0, 0, r.IntN(len(w.releases)))
+	if w.OldRules {
 		w.rules.Ceiling = new(uint32)
 	} else if w.traits.OptInFrom > 0 {
 		w.rules.Ready = w.traits.Version
