@@ -20,7 +20,7 @@ func fileRule() Rule {
 		Name:  "file",
 		Holds: "a file has at most 500 lines",
 		File: func(p *Pass, f *File) {
-			if n := bytes.Count(f.Src, []byte("\n")); n > fileLinesMax && !f.Generated {
+			if n := bytes.Count(f.Src, []byte("\n")) - p.commentLines(f, f.AST.FileStart, f.AST.FileEnd); n > fileLinesMax && !f.Generated {
 				p.ReportLine(f.Path, n, "%d lines, at most %d: one concept a file, named after its main type", n, fileLinesMax)
 			}
 		},
@@ -36,7 +36,7 @@ func functionRule() Rule {
 			if !ok || f.Generated {
 				return
 			}
-			if lines := p.lines(d); lines > functionLinesMax {
+			if lines := p.lines(d) - p.commentLines(f, d.Pos(), d.End()); lines > functionLinesMax {
 				p.Report(f, d.Pos(), "%s has %d lines, at most %d: name its steps and make them functions", d.Name.Name, lines, functionLinesMax)
 			}
 		},

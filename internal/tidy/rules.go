@@ -7,7 +7,7 @@ func Rules() []Rule {
 	return []Rule{
 		floorRule(), thirdPartyRule(), logicRule(), simRule(), helperRule(), gomodRule(),
 		goRule(), worldRule(), sleepRule(), contextRule(), protocolRule(), processRule(), globalRule(),
-		fileRule(), functionRule(), methodsRule(), formatRule(),
+		fileRule(), functionRule(), methodsRule(), ifRule(), formatRule(),
 		docRule(), sectionRule(), commentRule(), readmeRule(), evidenceRule(), leaksRule(),
 		linkRule(), runbookRule(), packagesRule(), readmeLengthRule(),
 	}
