@@ -3,6 +3,7 @@ package tidy
 import (
 	"io/fs"
 	"iter"
+	"maps"
 	"path"
 	"regexp"
 	"strings"
@@ -48,10 +49,11 @@ func linkRule() Rule {
 		Holds: "every relative Markdown link, and every page named in a Go comment, exists",
 		Tests: true,
 		Tree: func(p *Pass) {
-			for page, text := range p.Tree.Prose {
+			pages := p.Tree.allProse()
+			for page, text := range pages {
 				for number, line := range proseLines(text) {
 					for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(line, ""), -1) {
-						if !p.Tree.resolves(page, m[1]) {
+						if !p.Tree.resolves(pages, page, m[1]) {
 							p.ReportLine(page, number, "link to %s is broken: no such file or heading", m[1])
 						}
 					}
@@ -85,7 +87,7 @@ func runbookRule() Rule {
 				switch link := annotation.FindStringSubmatch(alert); {
 				case link == nil:
 					p.ReportLine(file, line, `%s links no remedy: add runbook_url: "docs/PAGE.md#HEADING"`, name)
-				case !p.Tree.resolves("README.md", link[1]):
+				case !p.Tree.resolves(p.Tree.Prose, "README.md", link[1]):
 					p.ReportLine(file, line, "the link of %s to %s is broken: no such file or heading", name, link[1])
 				}
 				line += strings.Count(alert, "\n")
@@ -95,7 +97,7 @@ func runbookRule() Rule {
 }
 
 // resolves reports whether a link on a page leads to a file, and to a heading if it names one.
-func (t *Tree) resolves(page, link string) bool {
+func (t *Tree) resolves(pages map[string]string, page, link string) bool {
 	file, fragment, hasFragment := strings.Cut(link, "#")
 	if file != "" {
 		page = path.Join(path.Dir(page), file)
@@ -104,12 +106,23 @@ func (t *Tree) resolves(page, link string) bool {
 		_, err := fs.Stat(t.fsys, page)
 		return err == nil
 	}
-	for _, line := range proseLines(t.Prose[page]) {
+	for _, line := range proseLines(pages[page]) {
 		if strings.HasPrefix(line, "#") && anchor(line) == fragment {
 			return true
 		}
 	}
 	return false
+}
+
+// allProse returns the prose of the module and of those below it, by its path from the module's root.
+func (t *Tree) allProse() map[string]string {
+	pages := maps.Clone(t.Prose)
+	for dir, nested := range t.Nested {
+		for page, text := range nested.allProse() {
+			pages[path.Join(dir, page)] = text
+		}
+	}
+	return pages
 }
 
 // anchor returns the URL fragment of a Markdown heading.

@@ -4,6 +4,7 @@ import "strings"
 
 func manualPlants() map[string][]plant {
 	const guide = "-- README.md --\n## Install, run `it`\n```sh\n# comment\n```\n-- docs/guides/a.md --\n# Top\n"
+	const nested = guide + "-- a/go.mod --\nmodule a\n-- a/README.md --\n# Own\n"
 	const alerts = guide + "-- deploy/alerts.yaml --\n- alert: A\n  runbook_url: \"docs/guides/a.md#top\"\n- alert: B\n"
 	return map[string][]plant{
 		"runbook": {
@@ -26,6 +27,8 @@ func manualPlants() map[string][]plant {
 		"link": {
 			{name: "no file", tree: guide + "[`x`](../README.md)\n", want: []string{"docs/guides/a.md:2: ../README.md"}},
 			{name: "no heading", tree: guide + "[x](../../README.md#comment)\n", want: []string{"docs/guides/a.md:2: #comment"}},
+			{name: "in a nested module", tree: nested + "[x](../docs/b.md)\n", want: []string{"a/README.md:2: ../docs/b.md"}},
+			{name: "across modules", tree: nested + "[x](../docs/guides/a.md#top)\n-- docs/b.md --\n[y](../a/README.md#own)\n"},
 			{name: "stale comment", tree: "package stm\n\n// See docs/old.md.\n", want: []string{"stm/x.go:3: docs/old.md"}},
 			{name: "valid", tree: guide + "[a](../../README.md#install-run-it) [b](#top) [c](..) [d](https://example.com)\n"},
 			{name: "code", tree: guide + "`Retry[R](tx)`\n```go\nRetry[R](tx)\n```\n"},
