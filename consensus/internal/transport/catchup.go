@@ -157,15 +157,42 @@ func (c *catchUp) isAhead(p *peer, next uint64) bool {
 	return c.clock.reached(s.aheadSince.Add(behindGrace)) && c.clock.reached(c.payloads.moved.seenBy(p.fetcher.standing).Add(2*behindGrace))
 }
 
-// nextRange returns a job for the first heights up to last that are neither here nor under way.
+// nextRange returns a job for the first heights from next to last that are neither here nor under way,
+// or nil if there are none.
 func (c *catchUp) nextRange(next, last uint64, t tier) *job {
-	size := cmp.Or(c.typical, rangeBytes/16)
-	window := uint64(min(max(aheadBytesMax/size, 2), aheadMax))
+	decisionSize := cmp.Or(c.typical, rangeBytes/16)
+	// The window bounds the unverified decisions in memory (TestCatchUpWaitsForASlowReplica). Even a
+	// full buffer admits the next height, without which the replica could take nothing out of it.
+	window := uint64(min(max(aheadBytesMax/decisionSize, 2), aheadMax))
 	if c.full(t.standing) {
 		window = 1
 	}
 	last = min(last, next+window-1)
-	var underWay [aheadMax]bool
+
+	underWay := heightsUnderWay(next, last, t)
+	free := func(h uint64) bool { return !underWay[h-next] && !c.has(h, t.standing) }
+	q := query{tag: tagDecisions, from: next}
+	for q.from <= last && !free(q.from) {
+		q.from++
+	}
+	// The peer would end a longer answer early, at rangeBytes.
+	countMax := uint64(min(max(rangeBytes/decisionSize, 1), rangeMax))
+	for q.count < countMax && q.from+q.count <= last && free(q.from+q.count) {
+		q.count++
+	}
+	if q.count == 0 {
+		return nil
+	}
+	replacesOverdue := c.jobs.anyJob(t, func(j *job) bool {
+		return j.overdue && j.from <= q.from && q.from < j.from+j.count
+	})
+	return &job{query: q, itemBytes: c.config.DecisionBytes, repeated: replacesOverdue}
+}
+
+// heightsUnderWay marks, by their distance from next, the heights up to last that the jobs of a tier's
+// peers have yet to bring. Overdue jobs do not count, or a peer that withholds would stop the catch-up
+// (TestCatchUpGetsPastBadPeers).
+func heightsUnderWay(next, last uint64, t tier) (underWay [aheadMax]bool) {
 	for _, p := range t.peers {
 		j := p.fetcher.job
 		if j == nil || j.overdue {
@@ -175,20 +202,7 @@ func (c *catchUp) nextRange(next, last uint64, t tier) *job {
 			underWay[h-next] = true
 		}
 	}
-	free := func(h uint64) bool { return !underWay[h-next] && !c.has(h, t.standing) }
-	q := query{tag: tagDecisions, from: next}
-	for q.from <= last && !free(q.from) {
-		q.from++
-	}
-	most := uint64(min(max(rangeBytes/size, 1), rangeMax))
-	for q.count < most && q.from+q.count <= last && free(q.from+q.count) {
-		q.count++
-	}
-	if q.count == 0 {
-		return nil
-	}
-	repeated := c.jobs.anyJob(t, func(j *job) bool { return j.overdue && j.from <= q.from && q.from < j.from+j.count })
-	return &job{query: q, itemBytes: c.config.DecisionBytes, repeated: repeated}
+	return underWay
 }
 
 // learn is the task that has the replica verify decisions while later ones are being fetched.

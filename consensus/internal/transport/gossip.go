@@ -81,10 +81,11 @@ func attach[T any](ctx context.Context, g *gossip, l *link, field func(*peer) **
 		return err
 	}
 	detach := func(context.Context) {
-		if p := g.peers.find(id); p != nil && *field(p) == state {
+		if p := g.peers.find(id); p != nil && *field(p) == state { // else a newer session has the field
 			*field(p) = nil
 			p.negotiate()
-			g.peers.all = slices.DeleteFunc(g.peers.all, func(p *peer) bool { return *p == peer{id: p.id} })
+			hasNoSession := func(p *peer) bool { return *p == peer{id: p.id} }
+			g.peers.all = slices.DeleteFunc(g.peers.all, hasNoSession)
 			g.planner.reviewSubscription()
 		}
 	}
@@ -99,11 +100,14 @@ type turn struct {
 	facts  []Fact
 }
 
+// nextTurn takes the waiting events and reads the replica. It retries until there is an event, the
+// replica has changed, or an instant has come for which a component waits.
 func (g *gossip) nextTurn(tx *stm.Tx) (turn, error) {
 	t := turn{events: g.events.waiting.Get(tx)}
 	t.facts, t.cursor = g.config.Gossip.Feed(tx, g.seen.cursor)
 	t.heights.first, t.heights.last = g.config.Gossip.Heights(tx)
-	t.members, t.missing = g.config.Members(tx), g.config.Gossip.Missing(tx)
+	t.members = g.config.Members(tx)
+	t.missing = g.config.Gossip.Missing(tx)
 	if g.versions != nil {
 		t.statements = g.versions.known.Get(tx).hash
 	}
@@ -111,45 +115,33 @@ func (g *gossip) nextTurn(tx *stm.Tx) (turn, error) {
 		g.events.waiting.Set(tx, persist.NewSeq[event](0))
 		return t, nil
 	}
-	same := len(t.facts) == 0 && t.heights == g.seen.heights && t.members == g.seen.members && slices.Equal(t.missing, g.seen.missing)
-	if same && t.statements == g.seen.statements && (g.clock.wake.IsZero() || !env.Reached(tx, g.clock.wake)) {
-		return t, stm.ErrRetry
+	replicaChanged := len(t.facts) > 0 || t.heights != g.seen.heights || t.members != g.seen.members ||
+		!slices.Equal(t.missing, g.seen.missing) || t.statements != g.seen.statements
+	hasAlarm := !g.clock.wake.IsZero()
+	if replicaChanged || (hasAlarm && env.Reached(tx, g.clock.wake)) {
+		return t, nil
 	}
-	return t, nil
+	return t, stm.ErrRetry
 }
 
+// run is the gossip task. Each turn takes its input, lets every component act, and commits their output.
 func (g *gossip) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		t, err := stm.Atomically(ctx, g.nextTurn)
 		if err != nil {
 			return err
 		}
-		before := *g.seen
-		*g.seen = t.replicaState
-		*g.clock = turnClock{now: env.Now(ctx)}
-		if t.members != before.members {
-			g.peers.weighMembers(ctx)
-		}
-		if !sameIDs(t.members, before.members) {
-			g.planner.setMembers(t.members)
-			g.relay.renumber()
-			g.planner.reviewSubscription()
-		}
-		if t.statements != before.statements {
-			g.planner.reviewRelays()
-		}
-		if t.heights.last != before.heights.last {
-			g.advanced()
-		}
+		g.beginTurn(ctx, t.replicaState)
 		for _, e := range t.events.All() {
 			e(ctx)
 		}
-		g.payloads.trackPayloads(ctx, t.facts)
+		g.payloads.trackPayloads(ctx, t.facts) // it prepares the payloads and manifests that precede the facts
 		g.relay.relayFacts(ctx, t.facts)
-		g.jobs.expireJobs()
+		g.jobs.expireJobs() // before the fetches, which ask other peers for what is overdue
 		g.catchUp.fetchDecisions(ctx)
 		g.payloadFetcher.fetchPayloads(ctx)
 		g.payloads.announceParts()
+		// These two join what the calls above have queued for a peer, which saves messages of their own.
 		g.relay.announceHeights()
 		g.relay.releasePostponed()
 		g.planner.subscribe()
@@ -157,11 +149,34 @@ func (g *gossip) run(ctx context.Context) error {
 		g.planner.planRelays(ctx)
 		g.relay.requestRepair(ctx)
 		g.commit(ctx)
+		// The replica may have no room for a payload. The peers' output does not wait for that.
 		if err := g.payloads.deliverPayloads(ctx); err != nil {
 			return err
 		}
 	}
 	return ctx.Err()
+}
+
+// beginTurn shows the components the time and the replica's state, and tells them what has changed. It
+// clears the clock's alarm, so each component has to ask again in each turn for the instants it waits for.
+func (g *gossip) beginTurn(ctx context.Context, state replicaState) {
+	before := *g.seen
+	*g.seen = state
+	*g.clock = turnClock{now: env.Now(ctx)}
+	if state.members != before.members {
+		g.peers.weighMembers(ctx)
+	}
+	if !sameIDs(state.members, before.members) { // relay plans refer to members by index, not by weight
+		g.planner.setMembers(state.members)
+		g.relay.renumber()
+		g.planner.reviewSubscription()
+	}
+	if state.statements != before.statements { // plans carry this hash
+		g.planner.reviewRelays()
+	}
+	if state.heights.last != before.heights.last {
+		g.advanced()
+	}
 }
 
 // advanced notes that the replica has decided another height.

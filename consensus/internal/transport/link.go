@@ -73,7 +73,7 @@ func (l *link) read(limit int, onChunk func() error) ([]byte, error) {
 			return nil, err
 		}
 		var data []byte
-		more := false
+		endsRecord := true
 		switch m := m.(type) {
 		case *msgDone:
 			return nil, io.EOF
@@ -83,22 +83,26 @@ func (l *link) read(limit int, onChunk func() error) ([]byte, error) {
 			}
 			return nil, nil
 		case *msgChunk:
-			data, more = m.data, true
+			data = m.data
+			endsRecord = false
 		case *msgRecord:
 			data = m.data
 		}
 		switch size := len(chunks)*chunkBytes + len(data); {
-		case size > limit: // the peer may be configured with a higher limit
-			return nil, l.Invalid(p2p.Unproven(fmt.Errorf("transport: a record of at least %d bytes, limit is %d", size, limit)))
-		case !more && len(chunks) == 0:
+		case size > limit: // unproven, since the peer may be configured with a higher limit
+			tooLong := fmt.Errorf("transport: a record of at least %d bytes, limit is %d", size, limit)
+			return nil, l.Invalid(p2p.Unproven(tooLong))
+		case endsRecord && len(chunks) == 0: // a short record needs no copy
 			return data, nil
-		case !more:
+		case endsRecord:
 			l.hold(0)
 			return bytes.Join(append(chunks, data), nil), nil
-		case len(data) != chunkBytes:
+		case len(data) != chunkBytes: // size and the budget below count each chunk as full
 			return nil, l.Invalid(fmt.Errorf("transport: a chunk of %d bytes instead of %d", len(data), chunkBytes))
 		}
 		chunks = append(chunks, data)
+		// The limit is for one session. Many untrusted peers could each hold that much, so their long
+		// records share a budget (TestUnfinishedRecordsOfPublicPeersAreBounded).
 		if len(chunks)%longRecordChunks == 0 {
 			l.hold(len(chunks) * chunkBytes)
 		}

@@ -73,11 +73,13 @@ type servedParts struct {
 	recipe *recipe  // may be nil
 }
 
+// payload returns the entry of a hash, which it adds if necessary, and renews it against pruning.
 func (ps *payloadSet) payload(hash chain.Hash) *payload {
 	p := ps.byHash[hash]
 	if p == nil {
 		p = &payload{hash: hash}
-		ps.byHash[hash], ps.all = p, append(ps.all, p)
+		ps.byHash[hash] = p
+		ps.all = append(ps.all, p)
 	}
 	p.height = ps.seen.heights.last
 	return p
@@ -85,11 +87,28 @@ func (ps *payloadSet) payload(hash chain.Hash) *payload {
 
 // trackPayloads brings the set up to date with what the replica misses and what new facts name.
 func (ps *payloadSet) trackPayloads(ctx context.Context, fresh []Fact) {
-	before, count := ps.wanted, len(ps.all)
+	countBefore := len(ps.all)
+	ps.updateWanted(ctx)
+	for _, f := range fresh {
+		for _, hash := range f.Payloads {
+			ps.distribute(ctx, ps.payload(hash), f)
+		}
+	}
+	for _, p := range ps.wanted {
+		ps.takeOffers(ctx, p)
+	}
+	if len(ps.all) > countBefore {
+		ps.prunePayloads()
+	}
+}
+
+// updateWanted makes the wanted payloads those that the replica misses now.
+func (ps *payloadSet) updateWanted(ctx context.Context) {
+	before := ps.wanted
 	ps.wanted = nil
 	for _, hash := range ps.seen.missing {
 		p := ps.payload(hash)
-		if !p.wanted {
+		if !p.wanted { // its waits begin now, however long the set has known it
 			p.moved = progress{ps.clock.now, ps.clock.now}
 			p.deliverAt = ps.clock.now
 			clear(p.searches[:])
@@ -102,44 +121,49 @@ func (ps *payloadSet) trackPayloads(ctx context.Context, fresh []Fact) {
 	for _, p := range ps.wanted {
 		p.wanted = true
 	}
+	// The replica may have got a payload in another way. Peers can then fetch all of it from us.
 	for _, p := range before {
 		if !p.wanted && p.data == nil && ps.loadPayload(ctx, p) {
 			ps.partsChanged(p)
 		}
 	}
-	for _, f := range fresh {
-		for _, hash := range f.Payloads {
-			ps.distribute(ctx, ps.payload(hash), f)
-		}
-	}
-	for _, p := range ps.wanted {
-		ps.takeOffers(ctx, p)
-	}
-	if len(ps.all) > count {
-		ps.prunePayloads()
-	}
 }
 
 // distribute prepares a payload for being sent with a fact.
 func (ps *payloadSet) distribute(ctx context.Context, p *payload, f Fact) {
-	if p.origin != f.Origin {
-		p.origin, p.forged, p.oversize = f.Origin, false, false
+	if p.origin != f.Origin { // a bad manifest of one origin says nothing about that of the next
+		p.origin = f.Origin
+		p.forged, p.oversize = false, false
 	}
-	if p.data == nil && (p.wanted || !ps.loadPayload(ctx, p)) {
-		ps.takeOffers(ctx, p)
-	}
-	canSign := ps.config.Sign != nil || ps.config.Verify == nil // a follower may have a member's ID without its key
-	if canSign && ps.config.isOwn(f) && len(p.data) > partBytesMin && (p.manifest == nil || p.manifest.author != ps.config.Self) {
-		m := newManifest(ps.config, p.hash, p.data)
-		signature, err := ps.config.sign(ctx, "manifest", m.root[:])
-		if err != nil {
-			return // peers fetch the payload whole
+	if p.data == nil {
+		loaded := !p.wanted && ps.loadPayload(ctx, p) // the replica lacks a wanted one
+		if !loaded {
+			ps.takeOffers(ctx, p)
 		}
-		m.signature, p.manifest = signature, m
-		p.parts, p.have = p.manifest.split(p.data), p.manifest.all()
-		p.compactState = compactState{recipe: ps.ownRecipe(ctx, p)}
-		ps.serveParts(p)
 	}
+	// A follower may have a member's ID without its key. Peers would ban it for an unsigned manifest
+	// (TestAMemberWithoutItsKeyRelaysWithoutBlame).
+	canSign := ps.config.Sign != nil || ps.config.Verify == nil
+	needsParts := len(p.data) > partBytesMin // a smaller payload is pushed whole
+	// Peers accept only the origin's manifest, so one from an earlier origin has to be replaced.
+	hasOwnManifest := p.manifest != nil && p.manifest.author == ps.config.Self
+	if canSign && ps.config.isOwn(f) && needsParts && !hasOwnManifest {
+		ps.makeManifest(ctx, p)
+	}
+}
+
+// makeManifest divides a complete payload into parts as its origin, and begins to serve them.
+func (ps *payloadSet) makeManifest(ctx context.Context, p *payload) {
+	m := newManifest(ps.config, p.hash, p.data)
+	signature, err := ps.config.sign(ctx, "manifest", m.root[:])
+	if err != nil {
+		return // peers fetch the payload whole
+	}
+	m.signature = signature
+	p.manifest = m
+	p.parts, p.have = m.split(p.data), m.all()
+	p.compactState = compactState{recipe: ps.ownRecipe(ctx, p)}
+	ps.serveParts(p)
 }
 
 // loadPayload completes p if the replica has it.
@@ -156,7 +180,7 @@ func (ps *payloadSet) loadPayload(ctx context.Context, p *payload) (ok bool) {
 func (p *payload) complete(data []byte) {
 	p.data, p.draft = data, nil
 	if data == nil {
-		p.data = []byte{}
+		p.data = []byte{} // nil would mean that the empty payload is missing
 	}
 	if m := p.manifest; m != nil && m.size == len(data) {
 		for i, part := range m.split(data) {
@@ -176,37 +200,57 @@ func (ps *payloadSet) takeOffers(ctx context.Context, p *payload) {
 		if from.source == nil {
 			continue
 		}
-		o := from.source.offers[p.hash]
-		if o.inline != nil && len(o.inline) <= ps.config.PayloadBytes {
+		switch o := from.source.offers[p.hash]; {
+		case o.inline != nil && len(o.inline) <= ps.config.PayloadBytes:
 			p.complete(o.inline)
 			ps.serveParts(p)
-		} else if m := o.manifest; m != nil && p.manifest == nil && !p.forged && p.origin != "" && m.author == p.origin {
-			from.source.edit(p.hash, func(o *offer) { o.manifest = nil })
-			switch {
-			case !ps.config.verify(m.author, "manifest", m.root[:], m.signature):
-				from.source.link.blame(ctx, fmt.Errorf("transport: the manifest of payload %.16s is not signed by %v", p.hash, m.author))
-			case m.size > ps.config.PayloadBytes: // the peer may have a higher limit
-				p.oversize = true
-			default:
-				p.manifest, p.parts = m, make([][]byte, len(m.hashes))
-			}
+		case o.manifest != nil && p.wantsManifestOf(o.manifest.author):
+			ps.takeManifest(ctx, p, from.source, o.manifest)
 		}
 	}
 }
 
-// addPart stores a part that matches the manifest m.
+// wantsManifestOf reports whether a manifest by this author is worth verifying. Parts are checked only
+// against the manifest, so it must be that of the origin, whom an admitted fact has named. If the origin
+// has signed a false one, the payload is fetched whole (TestAFalseManifestDoesNotHideThePayload).
+func (p *payload) wantsManifestOf(author consensus.ID) bool {
+	return p.manifest == nil && !p.forged && p.origin != "" && author == p.origin
+}
+
+// takeManifest removes a manifest from a peer's offer, so that it is verified only once, and adopts it
+// if it is usable.
+func (ps *payloadSet) takeManifest(ctx context.Context, p *payload, from *source, m *manifest) {
+	from.edit(p.hash, func(o *offer) { o.manifest = nil })
+	switch {
+	case !ps.config.verify(m.author, "manifest", m.root[:], m.signature):
+		from.link.blame(ctx, fmt.Errorf("transport: the manifest of payload %.16s is not signed by %v", p.hash, m.author))
+	case m.size > ps.config.PayloadBytes: // no violation: the peer may have a higher limit
+		p.oversize = true
+	default:
+		p.manifest = m
+		p.parts = make([][]byte, len(m.hashes))
+	}
+}
+
+// addPart stores a part that matches the manifest m. With the last part it checks the payload's hash.
 func (ps *payloadSet) addPart(p *payload, m *manifest, i byte, part []byte, from standing) {
+	// While the part was under way, the manifest may have been dropped, or another peer may have been faster.
 	if p.manifest != m || p.data != nil || p.have&(1<<i) != 0 {
 		return
 	}
-	p.parts[i], p.have = part, p.have|1<<i
+	p.parts[i] = part
+	p.have |= 1 << i
 	p.moved.note(ps.clock.now, from)
 	ps.moved.note(ps.clock.now, from)
 	if p.have == m.all() {
 		if data := bytes.Join(p.parts, nil); chain.HashOf(data) == p.hash {
-			p.data, p.parts, p.draft = data, m.split(data), nil
+			p.data = data
+			p.parts = m.split(data) // they share its memory, so the received copies can be freed
+			p.draft = nil
 		} else { // the origin's fault, not that of the peers that relayed the parts
-			p.manifest, p.parts, p.have, p.asked, p.forged = nil, nil, 0, 0, true
+			p.forged = true
+			p.manifest, p.parts = nil, nil
+			p.have, p.asked = 0, 0
 			p.compactState = compactState{}
 		}
 	}
@@ -219,6 +263,8 @@ func (ps *payloadSet) addWhole(p *payload, data []byte) {
 	ps.partsChanged(p)
 }
 
+// partsChanged has a payload's parts served and announced. A job may outlast the pruning of its payload,
+// which must not be served again, since nothing would remove it.
 func (ps *payloadSet) partsChanged(p *payload) {
 	if ps.byHash[p.hash] == p {
 		ps.serveParts(p)
@@ -228,6 +274,7 @@ func (ps *payloadSet) partsChanged(p *payload) {
 	}
 }
 
+// serveParts shows the fetch sessions a payload's present parts, at the end of the turn.
 func (ps *payloadSet) serveParts(p *payload) {
 	served := servedParts{p.announcement().root, slices.Clone(p.parts), p.data, p.recipe}
 	ps.effects.add(func(tx *stm.Tx) { ps.served.Set(tx, ps.served.Get(tx).Set(p.hash, served)) })
@@ -241,30 +288,42 @@ func (p *payload) announcement() have {
 	return h
 }
 
-// introduce sends what precedes a fact that names the payload. Each receiver is told to start at
-// another part, so that the origin's first copy already covers the whole payload.
+// introduce sends what precedes a fact that names the payload: the payload itself if it is small, and
+// otherwise its manifest and the list of our parts. own says that this replica is the fact's origin.
 func (ps *payloadSet) introduce(hash chain.Hash, own bool, receivers []*sink) {
 	p := ps.byHash[hash]
 	if p == nil {
 		return
 	}
+	// Pushing saves a round trip (TestSmallPayloadsNeedNoRoundTrip). There is only one origin, but a
+	// peer may get a copy from each relay. So relays push less, and no recipe.
+	pushMax := relayInlineBytes
+	var recipe []byte
+	if own {
+		pushMax = partBytesMin
+		recipe = ps.pushable(p)
+	}
+	pushed := p.data != nil && len(p.data) <= pushMax
 	var record []byte
-	pushed := p.data != nil && (len(p.data) <= relayInlineBytes || own && len(p.data) <= partBytesMin)
 	if pushed {
 		record = inline{data: p.data}.encode()
 	} else if p.manifest != nil {
 		record = p.manifest.encode()
 	}
+	ours := p.announcement()
+	canServe := ours.complete || ours.parts != 0
 	for i, s := range receivers {
 		if record != nil {
 			s.send(record)
 		}
-		if recipe := ps.pushable(p); own && recipe != nil && s.features&featureRecipes != 0 {
+		// An older release would ban us for a recipe (TestAReleasedPeerGetsOnlyRecordsThatItKnows).
+		if recipe != nil && s.features&featureRecipes != 0 {
 			s.send(recipe)
 		}
-		if h := p.announcement(); !pushed && (h.complete || h.parts != 0) {
-			h.start = uint64(i * len(p.parts) / len(receivers))
-			s.announce(h)
+		if !pushed && canServe {
+			// Each receiver starts at another part, so the origin's first copy covers the whole payload.
+			ours.start = uint64(i * len(p.parts) / len(receivers))
+			s.announce(ours)
 		}
 	}
 }
@@ -278,13 +337,16 @@ func (ps *payloadSet) announceParts() {
 		ours := p.announcement()
 		for _, to := range ps.peers.all {
 			theirs := to.offer(p.hash)
-			needless := theirs.complete || !ours.complete && theirs.root == ours.root && ours.parts&^theirs.parts == 0
+			hasOurParts := theirs.root == ours.root && ours.parts&^theirs.parts == 0
+			// A complete payload is news to any peer that lacks it, which can then fetch it whole.
+			needless := theirs.complete || (hasOurParts && !ours.complete)
 			if to.sink != nil && !needless {
 				to.sink.announce(ours)
 			}
 		}
 	}
-	ps.changed, ps.announceAt = nil, ps.clock.now.Add(announceEvery)
+	ps.changed = nil
+	ps.announceAt = ps.clock.now.Add(announceEvery)
 }
 
 func (p *peer) offer(hash chain.Hash) offer {
@@ -294,28 +356,36 @@ func (p *peer) offer(hash chain.Hash) offer {
 	return p.source.offers[hash]
 }
 
+// deliverPayloads hands the replica the complete payloads that it misses, and again after redeliverAfter
+// for as long as it does. It waits while the replica has no room.
 func (ps *payloadSet) deliverPayloads(ctx context.Context) error {
 	for _, p := range ps.wanted {
 		if p.data == nil || !ps.clock.reached(p.deliverAt) {
 			continue
 		}
 		p.deliverAt = ps.clock.now.Add(redeliverAfter)
-		ps.clock.reached(p.deliverAt)
-		if err := stm.Do(ctx, func(tx *stm.Tx) error { return ps.config.Gossip.ReceivePayload(tx, p.hash, p.data) }); err != nil {
+		ps.clock.reached(p.deliverAt) // schedules that turn
+		err := stm.Do(ctx, func(tx *stm.Tx) error { return ps.config.Gossip.ReceivePayload(tx, p.hash, p.data) })
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// prunePayloads forgets the payloads that the replica does not miss, except for the newest, which peers
+// may still be fetching.
 func (ps *payloadSet) prunePayloads() {
 	count, size := 0, 0
 	for _, p := range slices.Backward(ps.all) {
 		if p.wanted {
 			continue
 		}
-		if count < keptMax && size < keptBytesMax && p.height+keptHeights > ps.seen.heights.last {
-			count, size = count+1, size+p.bytes()
+		hasRoom := count < keptMax && size < keptBytesMax
+		recent := p.height+keptHeights > ps.seen.heights.last
+		if hasRoom && recent {
+			count++
+			size += p.bytes()
 			continue
 		}
 		delete(ps.byHash, p.hash)

@@ -59,8 +59,13 @@ func (r *factRelay) advanced(now time.Time) {
 	if now.Sub(r.repairedAt) < repairMin/2 {
 		took = 0
 	}
-	wait := max(repairMin, min(min(took, r.lastHeight)*9/8, repairMax))
-	r.repairEvery, r.repairAt, r.advancedAt, r.lastHeight = repairMin, now.Add(wait), now, took
+	// One slow height does not make the usual pause (TestRepairWaitsOutTheUsualPauseBetweenBlocks).
+	usual := min(took, r.lastHeight)
+	wait := max(repairMin, min(usual*9/8, repairMax))
+	r.repairEvery = repairMin
+	r.repairAt = now.Add(wait)
+	r.advancedAt = now
+	r.lastHeight = took
 	r.repairs = 0
 	r.sweeps = 0
 }
@@ -90,14 +95,17 @@ func (r *factRelay) relayFacts(ctx context.Context, fresh []Fact) {
 	for _, f := range fresh {
 		r.relayFact(f)
 		r.sweeps = 0
-		if soon := r.clock.now.Add(repairMin); r.config.isOwn(f) && !f.Sample && soon.Before(r.repairAt) {
-			r.repairEvery, r.repairAt = repairMin, soon
+		// The long waits are for pauses of the chain. Once the replica votes or proposes, it is in none.
+		takesPart := r.config.isOwn(f) && !f.Sample
+		if soon := r.clock.now.Add(repairMin); takesPart && soon.Before(r.repairAt) {
+			r.repairEvery = repairMin
+			r.repairAt = soon
 		}
 	}
 	for _, p := range r.peers.all {
 		if p.sink != nil && !p.sink.greeted {
 			p.sink.greeted = true
-			r.repair(ctx, p, summary{height: r.seen.heights.last})
+			r.repair(ctx, p, summary{height: r.seen.heights.last}) // an empty summary lacks every fact
 		}
 	}
 }
@@ -107,11 +115,11 @@ func (p *peer) hears(member uint64) bool {
 	return p.subscription != nil && p.subscription.near.has(member)
 }
 
-// relayFact also sends an addressed fact to the peers that do not hear the addressee. If that attaches
-// it to a proposal, relays will take it for a broadcast of ours and not pass it on to our peers.
+// relayFact sends a new fact to the peers that need it from us (TestVotesCrossEachLinkOnceInAFullMesh).
 func (r *factRelay) relayFact(f Fact) {
-	origin, to := fingerprint(0, []byte(f.Origin)), fingerprint(0, []byte(f.To))
-	addressed := f.To != "" && (f.To == r.config.Self || slices.ContainsFunc(r.peers.all, func(p *peer) bool { return p.sink != nil && p.sink.id == f.To }))
+	origin, addressee := fingerprint(0, []byte(f.Origin)), fingerprint(0, []byte(f.To))
+	// Without a session to its addressee, a fact spreads like any other (TestAddressedFacts).
+	reachesAddressee := f.To != "" && (f.To == r.config.Self || r.sendsTo(f.To))
 	member, planned := r.voter(f)
 	if planned {
 		r.votedAt[member] = r.clock.now
@@ -119,16 +127,30 @@ func (r *factRelay) relayFact(f Fact) {
 	var receivers []*sink
 	for _, p := range r.peers.all {
 		switch s := p.sink; {
-		case s == nil || s.id != "" && s.id == f.Origin:
-		case addressed && s.id != f.To && p.hears(to):
+		case s == nil:
+			// We have no votes session to the peer.
+		case s.id != "" && s.id == f.Origin:
+			// The peer is the origin. An empty ID is that of any anonymous peer.
+		case reachesAddressee && s.id != f.To && p.hears(addressee):
+			// If the addressee attaches the fact to a proposal, this peer gets it from there. The others
+			// need it now, since relays will take it for a broadcast of ours and not pass it on to our peers.
 		case planned && r.hasOtherRelays(p, member):
+			// The peer has asked others for these votes (TestDistantVotesComeTwiceByShortestPaths).
 		case r.config.isOwn(f) || !p.hears(origin):
+			// A peer that hears the origin gets the fact from there, or else by repair.
 			receivers = append(receivers, s)
 		}
 	}
 	r.sendFact(f, receivers...)
 }
 
+// sendsTo reports whether a member receives our votes session.
+func (r *factRelay) sendsTo(member consensus.ID) bool {
+	return slices.ContainsFunc(r.peers.all, func(p *peer) bool { return p.sink != nil && p.sink.id == member })
+}
+
+// sendFact queues a fact after its payloads. It drops one above Config.MessageBytes, for which a receiver
+// may end the session.
 func (r *factRelay) sendFact(f Fact, receivers ...*sink) {
 	if len(receivers) == 0 || len(f.Raw) > r.config.MessageBytes {
 		return
@@ -150,8 +172,12 @@ func (r *factRelay) sendFact(f Fact, receivers ...*sink) {
 func (r *factRelay) releasePostponed() {
 	for _, p := range r.peers.all {
 		s := p.sink
-		if s != nil && len(s.postponed) > 0 && (len(s.pending) > 0 || r.seen.heights.last >= s.releaseHeight || r.clock.reached(s.releaseAt)) {
-			s.pending, s.postponed = append(s.pending, s.postponed...), nil
+		if s == nil || len(s.postponed) == 0 {
+			continue
+		}
+		if len(s.pending) > 0 || r.seen.heights.last >= s.releaseHeight || r.clock.reached(s.releaseAt) {
+			s.pending = append(s.pending, s.postponed...)
+			s.postponed = nil
 		}
 	}
 }
@@ -168,8 +194,10 @@ func (r *factRelay) requestRepair(ctx context.Context) {
 		return
 	}
 	r.repairEvery = min(max(r.repairEvery*5/4, repairMin), repairMax)
-	r.repairedAt, r.repairAt = r.clock.now, r.clock.now.Add(r.repairEvery)
-	r.clock.reached(r.repairAt)
+	r.repairedAt = r.clock.now
+	r.repairAt = r.clock.now.Add(r.repairEvery)
+	r.clock.reached(r.repairAt) // schedules that turn
+	// Each class has its own turns, or silent public peers would take most (TestGuestsDoNotDelayRepair).
 	for class := range trust.Classes {
 		r.askNextPeer(ctx, class)
 	}
@@ -236,14 +264,19 @@ func (r *factRelay) repair(ctx context.Context, p *peer, known summary) {
 		return // what it lacks may be in there, and another copy would only delay it
 	}
 	for _, f := range repairRange(r.currentFacts(ctx), s.id, known) {
-		if (f.To == "" || f.To == s.id) && !known.has(fingerprint(known.salt, f.Raw)) {
-			r.sendFact(f, s)
-			if known.tag == tagRepair && known.height == r.seen.heights.last {
-				r.standIn(p, f)
-			}
+		if !f.isFor(s.id) || known.has(fingerprint(known.salt, f.Raw)) {
+			continue
+		}
+		r.sendFact(f, s)
+		// A peer that is new, or at another height, may lack a vote through no fault of its relays.
+		if known.tag == tagRepair && known.height == r.seen.heights.last {
+			r.standIn(p, f)
 		}
 	}
 }
+
+// isFor reports whether a fact is a broadcast, or addressed to this peer.
+func (f Fact) isFor(peer consensus.ID) bool { return f.To == "" || f.To == peer }
 
 // repairRange returns the facts to compare with a peer's summary. If there are more than a summary holds,
 // they are those around the newest one that the peer has received, since it admits only the next rounds.
@@ -251,13 +284,15 @@ func (r *factRelay) repair(ctx context.Context, p *peer, known summary) {
 func repairRange(all []Fact, peer consensus.ID, known summary) []Fact {
 	if known.tag == tagSubset {
 		lacking := slices.DeleteFunc(slices.Clone(all), func(f Fact) bool {
-			return f.To != "" && f.To != peer || !known.lacks(fingerprint(known.salt, f.Raw))
+			return !f.isFor(peer) || !known.lacks(fingerprint(known.salt, f.Raw))
 		})
 		return lacking[:min(len(lacking), fingerprintsMax/2)]
 	}
 	if len(all) <= fingerprintsMax {
 		return all
 	}
+	// The peer's own facts do not show how far it has come: its vote in an early round may be our newest
+	// fact (TestRepairOfALongHeightBeginsWhereThePeerIs).
 	at := len(all)
 	for at > 0 && (all[at-1].Origin == peer || !known.has(fingerprint(known.salt, all[at-1].Raw))) {
 		at--

@@ -155,35 +155,54 @@ func (r *routing) run(ctx context.Context) error {
 		var linked, silent []consensus.ID
 		var outdated bool
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
-			states, linked, silent = r.states.Get(tx), r.linked(tx), r.silent(tx)
-			outdated = !slices.Equal(linked, own.neighbours) || !slices.Equal(silent, own.silent) ||
-				r.Byzantine && len(linked) > 0 && env.Reached(tx, refreshAt)
+			states = r.states.Get(tx)
+			linked = r.linked(tx)
+			silent = r.silent(tx)
+			linksChanged := !slices.Equal(linked, own.neighbours) || !slices.Equal(silent, own.silent)
+			// Where members may be Byzantine, one refuses the advertisement of an author that it does not know
+			// yet, and needs it again later; see wants.
+			needsRefresh := r.Byzantine && len(linked) > 0
+			outdated = linksChanged || (needsRefresh && env.Reached(tx, refreshAt))
 			tx.Check(outdated || states != seen)
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		// An advertisement of ours from before a restart has to be superseded too.
-		if stored, ok := states.Get(r.Self); outdated || ok && stored != own {
-			own = &linkState{member: r.Self, sequence: min(cmp.Or(stored, own).sequence+1, heightMax), neighbours: linked, silent: silent}
-			if r.Byzantine {
-				refreshAt = env.Now(ctx).Add(refreshEvery)
-				if own.signature, err = r.sign(ctx, "links", own.content()); err != nil {
-					refreshAt = env.Now(ctx).Add(signRetry) // until then only this replica uses its links
-				}
-			}
-			update(ctx, func(tx *stm.Tx) {
-				if now, _ := r.states.Get(tx).Get(r.Self); now == stored && err == nil {
-					r.store(tx, own)
-				}
-			})
+		// A neighbour may show us our advertisement from before a restart. The members would prefer it to
+		// any with a lower sequence number (TestARestartedAuthorSupersedesAStateThatItsNeighboursMissed).
+		stored, isStored := states.Get(r.Self)
+		mustSupersede := isStored && stored != own
+		if outdated || mustSupersede {
+			sequence := min(cmp.Or(stored, own).sequence+1, heightMax)
+			own = &linkState{member: r.Self, sequence: sequence, neighbours: linked, silent: silent}
+			refreshAt = r.replaceOwn(ctx, stored, own)
 		}
 		seen = states
 		routes := routesFrom(own, states)
 		update(ctx, func(tx *stm.Tx) { r.publish(tx, routes, states) })
 	}
 	return ctx.Err()
+}
+
+// replaceOwn signs our new advertisement if members may be Byzantine, and stores it in place of the
+// previous one, which may be nil. It returns when to sign the next, or zero if nothing is signed.
+func (r *routing) replaceOwn(ctx context.Context, previous, own *linkState) (refreshAt time.Time) {
+	var err error
+	if r.Byzantine {
+		refreshAt = env.Now(ctx).Add(refreshEvery)
+		if own.signature, err = r.sign(ctx, "links", own.content()); err != nil {
+			refreshAt = env.Now(ctx).Add(signRetry) // until then only this replica uses its links
+		}
+	}
+	update(ctx, func(tx *stm.Tx) {
+		// What is stored is sent, and neighbours would blame us for a missing signature. If one of them
+		// has meanwhile shown us a newer advertisement of ours, that stays for run to supersede.
+		if current, _ := r.states.Get(tx).Get(r.Self); current == previous && err == nil {
+			r.store(tx, own)
+		}
+	})
+	return refreshAt
 }
 
 // publish sets the routes computed from states, and forgets former members once there are many.

@@ -41,9 +41,13 @@ func (pf *payloadFetcher) fetchPayloads(ctx context.Context) {
 	}
 }
 
+// fetchPayload asks the idle peers of a tier for a payload in the cheapest way that is open: by its
+// recipe, in parts, or whole. Both recipe and parts need a manifest against which to check them.
 func (pf *payloadFetcher) fetchPayload(ctx context.Context, p *payload, t tier) {
-	if p.data == nil && p.manifest != nil && pf.fetchRecipe(ctx, p, t) {
-		return
+	if p.data == nil && p.manifest != nil {
+		if wait := pf.fetchRecipe(ctx, p, t); wait {
+			return
+		}
 	}
 	if p.data != nil { // perhaps from the recipe
 		return
@@ -62,6 +66,8 @@ const (
 	ranks
 )
 
+// rank returns a peer's rank as a source of parts. Relays come before the origin, whose uplink would
+// otherwise be the limit (TestTheOriginsUplinkIsNotTheLimit).
 func (pf *payloadFetcher) rank(from *peer, p *payload) int {
 	switch {
 	case pf.jobs.suspect(from.fetcher):
@@ -72,12 +78,13 @@ func (pf *payloadFetcher) rank(from *peer, p *payload) int {
 	return rankRelay
 }
 
-// fetchParts asks each idle peer for its share of the parts, and no two for the same. Where links
-// are fast, it asks for more: a relay could not announce them sooner than they arrive.
+// fetchParts asks each idle peer of a tier for its share of the missing parts, and no two for the same.
 func (pf *payloadFetcher) fetchParts(ctx context.Context, p *payload, t tier) {
 	m := p.manifest
 	need := m.all() &^ p.have
 	for _, from := range t.peers {
+		// The parts of an overdue job stay needed, or a peer that withholds them would stall the
+		// payload (TestPayloadsGetPastBadPeers).
 		if j := from.fetcher.job; j != nil && j.manifest == m && !j.overdue {
 			need &^= setOf(j.parts)
 		}
@@ -86,38 +93,60 @@ func (pf *payloadFetcher) fetchParts(ctx context.Context, p *payload, t tier) {
 		var offered partSet
 		for _, from := range t.peers {
 			o := from.offer(p.hash)
-			if o.root != m.root || pf.rank(from, p) != rank {
+			sameManifest := o.root == m.root // the parts of another would not match our hashes
+			if !sameManifest || pf.rank(from, p) != rank {
 				continue
 			}
 			offered |= o.parts
-			if !t.mayAsk(from) || need&o.parts == 0 {
-				continue
+			if t.mayAsk(from) && need&o.parts != 0 {
+				need &^= pf.askForParts(ctx, p, t, from, need, rank == rankOrigin)
 			}
-			start := int(o.start)
-			if rank != rankOrigin {
-				start = env.Rand(ctx).IntN(len(m.hashes))
-			}
-			count := max(ceilDiv(len(m.hashes), len(t.peers)), pf.jobs.speedOf(t.standing).within(announceEvery, m.partBytes()))
-			if rank == rankOrigin && originIsFaster(from.fetcher, m, need) {
-				count = partsMax
-			}
-			gapsOnly := p.draft != nil && o.compact && !t.heeds(p.draftFailed)
-			if gapsOnly {
-				count *= p.draft.saving(need & o.parts)
-			}
-			parts := pick(need&o.parts, start, count)
-			q := query{tag: tagParts, payload: p.hash, root: m.root, parts: parts}
-			if gapsOnly {
-				q = p.draft.narrow(q)
-			}
-			pf.jobs.assign(from.fetcher, &job{
-				query: q, draft: p.draft,
-				target: p, manifest: m, itemBytes: m.partBytes(), repeated: p.asked&setOf(parts) != 0, fromOrigin: rank == rankOrigin,
-			})
-			need, p.asked = need&^setOf(parts), p.asked|setOf(parts)
 		}
+		// What this rank has offered waits for it, even if its peers are busy now.
 		need &^= offered
 	}
+}
+
+// askForParts gives an idle peer a job for some of the needed parts that it offers, and returns those.
+func (pf *payloadFetcher) askForParts(
+	ctx context.Context, p *payload, t tier, from *peer, need partSet, fromOrigin bool,
+) partSet {
+	m, o := p.manifest, from.offer(p.hash)
+	available := need & o.parts
+
+	// The origin has told each neighbour to start at another part, so that they can then exchange them.
+	start := int(o.start)
+	if !fromOrigin {
+		start = env.Rand(ctx).IntN(len(m.hashes))
+	}
+
+	// Where links are fast, a peer is asked for more than its share: a relay could not announce the
+	// parts sooner than they arrive (TestLargePayloadsNeedOneRoundTripOnFastLinks).
+	share := ceilDiv(len(m.hashes), len(t.peers))
+	count := max(share, pf.jobs.speedOf(t.standing).within(announceEvery, m.partBytes()))
+	if fromOrigin && originIsFaster(from.fetcher, m, need) {
+		count = partsMax
+	}
+
+	// A draft lacks only some cells of each part, so more parts fit into one job. Once it has given a
+	// wrong part, the same cells might do so again, and whole parts are fetched
+	// (TestFalseAnswersOnlyWasteBytes).
+	gapsOnly := p.draft != nil && o.compact && !t.heeds(p.draftFailed)
+	if gapsOnly {
+		count *= p.draft.saving(available)
+	}
+
+	q := query{tag: tagParts, payload: p.hash, root: m.root, parts: pick(available, start, count)}
+	asked := setOf(q.parts)
+	if gapsOnly {
+		q = p.draft.narrow(q)
+	}
+	pf.jobs.assign(from.fetcher, &job{
+		query: q, target: p, manifest: m, draft: p.draft, itemBytes: m.partBytes(),
+		repeated: p.asked&asked != 0, fromOrigin: fromOrigin,
+	})
+	p.asked |= asked
+	return asked
 }
 
 // originIsFaster reports whether the origin is expected to send these parts sooner than relays
@@ -160,10 +189,15 @@ type find struct {
 
 // finder returns the session to ask for a payload without waiting for announcements, or nil.
 func (pf *payloadFetcher) finder(p *payload, t tier) *fetcher {
-	if p.oversize || pf.found.height != pf.seen.heights.last || pf.clock.now.Sub(pf.found.at) > searchAfter {
+	justFound := pf.found.height == pf.seen.heights.last && pf.clock.now.Sub(pf.found.at) <= searchAfter
+	if p.oversize || !justFound {
 		return nil
 	}
-	if slices.ContainsFunc(t.peers, func(from *peer) bool { o := from.offer(p.hash); return o.complete || o.parts != 0 }) {
+	announced := slices.ContainsFunc(t.peers, func(from *peer) bool {
+		o := from.offer(p.hash)
+		return o.complete || o.parts != 0
+	})
+	if announced {
 		return nil
 	}
 	return pf.found.by
@@ -172,39 +206,73 @@ func (pf *payloadFetcher) finder(p *payload, t tier) *fetcher {
 // fetchWhole asks one peer for the whole payload if there is no manifest, or if nobody delivers its
 // parts. Only the payload's own hash is trusted then.
 func (pf *payloadFetcher) fetchWhole(p *payload, t tier) {
+	if wholeIsUnderWay(p, t) {
+		return
+	}
 	s := &p.searches[t.standing]
 	finder := pf.finder(p, t)
-	var best *peer
-	bestScore := -1
+	best, score := pf.bestForWhole(p, t, finder)
+	if best == nil && len(s.tried) > 0 {
+		// The pass is over. The next asks the same peers again, since one may have the payload by then
+		// (TestAPayloadThatNobodyAnnouncesIsFound).
+		*s = search{passes: s.passes + 1, passedAt: pf.clock.now}
+	}
+
+	// With a manifest the parts get their time first. An oversize payload would be refused on arrival
+	// (TestAnOversizePayloadIsNotFetched).
+	announced := score == scoreAnnounced && p.manifest == nil && !p.oversize
+	continued := best != nil && best.fetcher == finder
+	// searchIsDue is called even without a peer to ask, because it schedules the turn of the next pass.
+	due := announced || continued || pf.searchIsDue(p, t.standing)
+	if !due || best == nil {
+		return
+	}
+	if continued {
+		pf.found = find{} // addItem sets it again if the peer has this payload too
+	}
+	s.tried = append(s.tried, best.id)
+	repeated := pf.jobs.anyJob(t, func(j *job) bool { return j.target == p })
+	pf.jobs.assign(best.fetcher, &job{
+		query: query{tag: tagWhole, payload: p.hash}, target: p, itemBytes: pf.config.PayloadBytes, repeated: repeated,
+	})
+}
+
+// wholeIsUnderWay reports whether a tier has to wait for a running request for the whole payload.
+func wholeIsUnderWay(p *payload, t tier) bool {
 	for _, from := range t.peers {
 		j := from.fetcher.job
-		if j != nil && j.target == p && !j.overdue && j.tag == tagWhole && (j.announced || from.fetcher.standing == t.standing) {
-			return
+		if j == nil || j.target != p || j.tag != tagWhole || j.overdue {
+			continue
 		}
+		// A request to a peer that has announced nothing is only a step in the search of that peer's
+		// standing. Each standing has a search of its own.
+		if j.announced || from.fetcher.standing == t.standing {
+			return true
+		}
+	}
+	return false
+}
+
+// bestForWhole returns the idle peer of a tier that is most likely to have the whole payload, and its
+// score. It returns nil and -1 if no peer is left to ask in this pass.
+func (pf *payloadFetcher) bestForWhole(p *payload, t tier, finder *fetcher) (best *peer, bestScore int) {
+	tried := p.searches[t.standing].tried
+	bestScore = -1
+	for _, from := range t.peers {
 		score := 0
 		if from.offer(p.hash).complete {
 			score = scoreAnnounced
 		} else if from.fetcher == finder {
 			score = scoreFinder
 		}
+		// A peer is asked once in each pass, unless it announces the payload. That exception is not for a
+		// suspect, which could otherwise attract every request with false announcements.
 		promising := score == scoreAnnounced && !pf.jobs.suspect(from.fetcher)
-		if t.mayAsk(from) && score > bestScore && (promising || !slices.Contains(s.tried, from.id)) {
+		if t.mayAsk(from) && score > bestScore && (promising || !slices.Contains(tried, from.id)) {
 			best, bestScore = from, score
 		}
 	}
-	if best == nil && len(s.tried) > 0 {
-		*s = search{passes: s.passes + 1, passedAt: pf.clock.now}
-	}
-	announced := p.manifest == nil && !p.oversize && bestScore == scoreAnnounced
-	continued := best != nil && best.fetcher == finder
-	if (announced || continued || pf.searchIsDue(p, t.standing)) && best != nil {
-		if continued {
-			pf.found = find{}
-		}
-		s.tried = append(s.tried, best.id)
-		repeated := pf.jobs.anyJob(t, func(j *job) bool { return j.target == p })
-		pf.jobs.assign(best.fetcher, &job{query: query{tag: tagWhole, payload: p.hash}, target: p, itemBytes: pf.config.PayloadBytes, repeated: repeated})
-	}
+	return best, bestScore
 }
 
 // searchIsDue reports whether the peers of a standing have waited long enough for announcements or parts.
@@ -223,27 +291,38 @@ func (pf *payloadFetcher) searchIsDue(p *payload, of standing) bool {
 // fetchRecipe takes the recipe that the origin has pushed, or asks one peer for it. It reports
 // whether the parts should wait for that.
 func (pf *payloadFetcher) fetchRecipe(ctx context.Context, p *payload, t tier) (wait bool) {
-	if pf.config.Mempool == nil || t.heeds(p.recipeFrom) {
+	// A recipe from a worse standing may be false, and does not keep this tier from getting its own
+	// (TestGuestsDoNotSpoilCompactBlocks).
+	haveRecipe := t.heeds(p.recipeFrom)
+	if pf.config.Mempool == nil || haveRecipe {
 		return false
 	}
-	var idle *fetcher
+	var supplier *fetcher
 	for _, from := range t.peers {
-		switch o, j := from.offer(p.hash), from.fetcher.job; {
-		case o.recipe != nil && from.source.link.id == p.origin:
+		o, j := from.offer(p.hash), from.fetcher.job
+		pushedByOrigin := o.recipe != nil && from.source.link.id == p.origin
+		underWay := j != nil && j.tag == tagRecipe && j.manifest == p.manifest
+		offered := o.compact && o.root == p.manifest.root
+		switch {
+		case pushedByOrigin: // it counts as trusted whatever the origin's standing, so no other replaces it
 			from.source.edit(p.hash, func(o *offer) { o.recipe = nil })
 			pf.payloads.rebuild(ctx, p, p.manifest, o.recipe, standingTrusted)
 			return false
-		case j != nil && j.tag == tagRecipe && j.manifest == p.manifest:
+		case underWay:
 			wait = wait || !j.overdue
-		case t.mayAsk(from) && o.compact && o.root == p.manifest.root && pf.mayAskRecipe(from, p, t.peers):
-			idle = from.fetcher
+		case offered && t.mayAsk(from) && pf.mayAskRecipe(from, p, t.peers):
+			supplier = from.fetcher
 		}
 	}
-	if t.heeds(p.recipeAsked) || idle == nil {
+	// A tier asks only once. If that peer is late or has no recipe, the parts wait for no other.
+	if t.heeds(p.recipeAsked) || supplier == nil {
 		return wait
 	}
 	p.recipeAsked |= t.set()
-	pf.jobs.assign(idle, &job{query: query{tag: tagRecipe, payload: p.hash, root: p.manifest.root}, target: p, manifest: p.manifest, itemBytes: p.manifest.size / 2})
+	pf.jobs.assign(supplier, &job{
+		query: query{tag: tagRecipe, payload: p.hash, root: p.manifest.root}, target: p, manifest: p.manifest,
+		itemBytes: p.manifest.size / 2, // an origin makes no recipe that saves less; see ownRecipe
+	})
 	return true
 }
 
@@ -270,9 +349,9 @@ func (pf *payloadFetcher) addItem(ctx context.Context, f *fetcher, j *job, item 
 			pf.payloads.rebuild(ctx, j.target, j.manifest, c, j.standing)
 			j.verified = missing && j.target.data != nil
 		}
-	case j.target.data == nil:
-		if !j.announced {
-			pf.found = find{f, pf.clock.now, pf.seen.heights.last}
+	case j.target.data == nil: // the whole payload, which is still missing
+		if !j.announced { // a search has succeeded
+			pf.found = find{by: f, at: pf.clock.now, height: pf.seen.heights.last}
 		}
 		pf.payloads.addWhole(j.target, item)
 	}
