@@ -109,23 +109,34 @@ func (a *logApp) setRoster(ctx context.Context, r roster.Roster) error {
 	})
 }
 
-// Apply implements logcore.App.
+// Apply implements logcore.App. It gives a committed command to the state machine and returns its result,
+// or publishes a change of the roster. Other entries only move the position.
 func (a *logApp) Apply(ctx context.Context, index uint64, e replog.Entry) (any, error) {
-	p, version := &a.position, a.position.Roster.Version
-	a.volume = logVolume{a.volume.entries + 1, a.volume.bytes + logcore.EntryOverhead + uint64(len(e.Data))}
-	switch err := p.advance(a.store, index, e); {
-	case err != nil:
+	p := &a.position
+	versionBefore := p.Roster.Version
+	a.volume.entries++
+	a.volume.bytes += logcore.EntryOverhead + uint64(len(e.Data))
+	if err := p.advance(a.store, index, e); err != nil {
 		return nil, err
-	case p.Roster.Version != version:
+	}
+	if p.Roster.Version != versionBefore {
 		return nil, a.setRoster(ctx, p.Roster)
-	case p.LastCommand != index || index <= a.resume:
+	}
+	isCommand := p.LastCommand == index
+	// After a restart the log continues from the stored position, which the machine may be ahead of. It
+	// must not get those commands twice.
+	alreadyApplied := index <= a.resume
+	if !isCommand || alreadyApplied {
 		return nil, nil
 	}
-	result, err := a.machine.Apply(ctx, index, bytes.Clone(e.Data[1:]))
+	command := bytes.Clone(e.Data[1:]) // the machine owns its command, and the log keeps the entry
+	result, err := a.machine.Apply(ctx, index, command)
 	if err != nil {
 		return nil, fmt.Errorf("consensus: applying entry %d: %w", index, err)
 	}
 	if a.config.Log.Replay {
+		// Recorded for each command, or a member that stops within a batch would come back with less than
+		// it has shown.
 		_ = setVar(env.WithoutCancel(ctx), a.executed, index) // never waits, so it cannot fail
 	}
 	a.emit(ctx, Event{Kind: EventDecided})
@@ -134,18 +145,21 @@ func (a *logApp) Apply(ctx context.Context, index uint64, e replog.Entry) (any, 
 
 // advance moves the position past the next committed entry.
 func (p *logPosition) advance(s *logStore, index uint64, e replog.Entry) (err error) {
-	p.Index, p.Term, p.CommitTerm = index, e.Term, max(p.CommitTerm, e.Term)
+	p.Index, p.Term = index, e.Term
+	p.CommitTerm = max(p.CommitTerm, e.Term)
 	r := p.Roster
 	switch {
-	case e.Config != nil && r.Version > 0:
+	case e.Config != nil && r.Version == 0:
+		return nil // a member that has joined later has no roster to change until its first roster entry
+	case e.Config != nil: // the rules have changed the voters
 		r.Config = *e.Config
-	case e.Config != nil || e.ID == 0:
-		return nil
+	case e.ID == 0:
+		return nil // an entry of the protocol's own
 	case len(e.Data) == 0 || e.Data[0] > rosterEntry:
 		return fmt.Errorf("consensus: entry %d is of an unknown kind", index)
 	case e.Data[0] == rosterEntry:
 		r, err = decodeLogRecord[roster.Roster](s, e.Data[1:])
-	default:
+	default: // a commandEntry
 		p.LastCommand = index
 		return nil
 	}

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -107,6 +106,8 @@ func (a *logApp) backupTail(ctx context.Context, at logPosition, tail replog.Tai
 	return header, commands
 }
 
+// Bootstrap implements [Log.Bootstrap]. It verifies the whole backup before it touches the state machine,
+// and stores the identity last, which marks the store as complete.
 func (l *logDriver) Bootstrap(ctx context.Context, backup io.Reader) (_ Backup, err error) {
 	if l.fixed {
 		return Backup{}, errFixedMembers
@@ -120,31 +121,44 @@ func (l *logDriver) Bootstrap(ctx context.Context, backup io.Reader) (_ Backup, 
 		return Backup{}, err
 	}
 	errUsed := fmt.Errorf("%w: Bootstrap needs an empty store and a replica that has not run", ErrConfig)
-	if used, err := l.store.rulesHaveRun(); err != nil || used || l.app.Load(ctx) != nil {
-		return Backup{}, cmp.Or(err, errUsed)
+	hasLog, err := l.store.rulesHaveRun()
+	if err != nil {
+		return Backup{}, err
 	}
+	// A replica that waits to join has no log yet, but already uses its state machine
+	// (TestJoinerDoesNothingForACluster).
+	if hasLog || l.app.Load(ctx) != nil {
+		return Backup{}, errUsed
+	}
+
 	defer func() { err = errors.Join(err, app.backups.Clear(ctx)) }()
 	var header backupHeader
 	stored, err := app.backups.Import(ctx, backup, func(m snapshot.Manifest) (err error) {
-		if header, err = decodeLogRecord[backupHeader](l.store, m.Meta); err != nil || header.Index > header.LastIndex || header.LastIndex > math.MaxInt64 {
-			return fmt.Errorf("%w: it is no backup of a log", ErrDamagedSnapshot)
-		}
-		if header.Cluster == l.config.Cluster {
-			return fmt.Errorf("%w: Cluster is %v, as in the backup; a restored cluster needs a new one", ErrConfig, header.Cluster)
+		if header, err = l.bootstrapHeader(m); err != nil {
+			return err
 		}
 		name := m.ID()
-		fresh, err := l.store.found(ctx, name[:])
-		if !id.Joined() {
-			id = fresh
-		} else if err == nil && (fresh.First.Origin != id.First.Origin || fresh.Self.ID != id.Self.ID) {
-			err = errUsed
+		founder, err := l.store.found(ctx, name[:])
+		if err != nil {
+			return err
 		}
-		return err
+		if !id.Joined() {
+			id = founder
+			return nil
+		}
+		// A caller that has crashed after Bootstrap may repeat it, but only as the same member of the
+		// same cluster. The origin covers the cluster's name, its first members and the backup.
+		repeats := founder.First.Origin == id.First.Origin && founder.Self.ID == id.Self.ID
+		if !repeats {
+			return errUsed
+		}
+		return nil
 	})
 	if err != nil {
 		return Backup{}, err
 	}
 	defer stored.Release(ctx)
+
 	// If this repeats a Bootstrap, the store must not look complete while it is filled again.
 	if err := l.store.saveRecord(ctx, logIdentityKey, roster.Identity{}); err != nil {
 		return Backup{}, err
@@ -153,6 +167,21 @@ func (l *logDriver) Bootstrap(ctx context.Context, backup io.Reader) (_ Backup, 
 		return Backup{}, err
 	}
 	return header.describe(), l.store.saveRecord(ctx, logIdentityKey, id)
+}
+
+// bootstrapHeader returns the header of a backup, or an error if this cluster cannot begin with it.
+func (l *logDriver) bootstrapHeader(m snapshot.Manifest) (backupHeader, error) {
+	header, err := decodeLogRecord[backupHeader](l.store, m.Meta)
+	// The new log continues after LastIndex, so the state must not be ahead of that.
+	if err != nil || header.Index > header.LastIndex || header.LastIndex > math.MaxInt64 {
+		return header, fmt.Errorf("%w: it is no backup of a log", ErrDamagedSnapshot)
+	}
+	// The new name fences off the survivors of the old cluster.
+	if header.Cluster == l.config.Cluster {
+		return header, fmt.Errorf("%w: Cluster is %v, as in the backup; a restored cluster needs a new one",
+			ErrConfig, header.Cluster)
+	}
+	return header, nil
 }
 
 func (a *logApp) bootstrap(ctx context.Context, stored *snapshot.Snapshot, h backupHeader, first roster.Roster) (err error) {

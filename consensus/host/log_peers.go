@@ -70,6 +70,7 @@ func (p *logPeers) link(tx *stm.Tx, id consensus.ID) *logLink {
 	return nil
 }
 
+// take removes and encodes the frames that wait for a peer: the host's own, and then those of the rules.
 func (p *logPeers) take(tx *stm.Tx, to consensus.ID) [][]byte {
 	id, link := p.membership.identity.Get(tx), p.link(tx, to)
 	if link == nil {
@@ -77,11 +78,14 @@ func (p *logPeers) take(tx *stm.Tx, to consensus.ID) [][]byte {
 	}
 	bodies := p.greetings(tx, link, &id.Roster)
 	frame := roster.Frame{Origin: id.Roster.Origin, Version: id.Roster.Version}
-	if m, ok := id.Roster.Find(to); ok && id.Active() {
-		frame.Nonce, bodies = id.Nonce, append(bodies, p.core.Take(tx, m.Number)...)
+	// The rules speak only between current members. Others exchange rosters, to learn where they stand.
+	if m, isMember := id.Roster.Find(to); isMember && id.Active() {
+		frame.Nonce = id.Nonce
+		bodies = append(bodies, p.core.Take(tx, m.Number)...)
 	}
 	var messages [][]byte
-	for _, frame.Body = range bodies {
+	for _, body := range bodies {
+		frame.Body = body
 		messages = append(messages, p.protocol.codec.Encode(frame))
 	}
 	return messages
@@ -91,10 +95,14 @@ func (p *logPeers) take(tx *stm.Tx, to consensus.ID) [][]byte {
 func (p *logPeers) greetings(tx *stm.Tx, link *logLink, ours *roster.Roster) (bodies []any) {
 	s := link.state.Get(tx)
 	behind := !s.greeted && s.version < ours.Version
+	ahead := !s.greeted && s.version > ours.Version
 	withheld := behind && !p.mayShowRoster(tx, link)
-	if behind && !withheld {
+	switch {
+	case behind && !withheld:
 		bodies = append(bodies, *ours)
-	} else if withheld && !s.asked || !s.greeted && s.version > ours.Version || s.confirm {
+	case withheld && !s.asked, // if the peer has a roster, its answer shows that
+		ahead,     // the peer answers an older version with its roster
+		s.confirm: // the peer repeats its roster until it sees our version
 		bodies = append(bodies, roster.Hello{})
 	}
 	if s.emptied != 0 {
@@ -120,22 +128,29 @@ func (p *logPeers) mayShowRoster(tx *stm.Tx, to *logLink) bool {
 	return link.heard.Get(tx) && link.state.Get(tx).version <= p.membership.roster(tx).Version
 }
 
+// deliver passes a peer's frames to the rules, or defers them. It retries while there is no room.
 func (p *logPeers) deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error {
+	const anyNonce = 1 // the identity that a frame would give is only compared here
 	id, link := p.membership.identity.Get(tx), p.link(tx, from)
 	var bodies []any
 	for i, raw := range messages {
 		f, err := p.admit(id, from, link != nil, raw)
-		if err != nil || link == nil {
+		if err != nil || link == nil { // an unknown sender is ignored even if it is not at fault
 			return err
 		}
-		if waiting := p.deferredBytes.Get(tx); waiting > 0 || p.identityAfter(id, from, f, 1) != id {
+		// A change of identity has to reach the store before the rules act on its frame, and a transaction
+		// cannot write there. Later frames queue behind it, to keep their order.
+		waiting := p.deferredBytes.Get(tx)
+		if waiting > 0 || p.identityAfter(id, from, f, anyNonce) != id {
+			// Only the first frame waits for room. A later one could wait for ever for the bytes that this
+			// same transaction has added.
 			tx.Check(i > 0 || waiting < deferredBytesMax)
 			p.deferFrame(tx, deferredFrame{f, from, len(raw)})
 		} else if link.receive(tx, id, f) {
 			bodies = append(bodies, f.Body)
 		}
 	}
-	m, _ := id.Roster.Find(from)
+	m, _ := id.Roster.Find(from) // there are no bodies unless the sender is a member
 	return p.core.Offer(tx, m.Number, bodies...)
 }
 
@@ -163,9 +178,11 @@ func (p *logPeers) admit(id *roster.Identity, from consensus.ID, known bool, raw
 	case err != nil:
 		return f, fmt.Errorf("%w: %w", ErrMessage, err)
 	case isRoster && r.Cluster != p.config.Cluster:
-		return f, fmt.Errorf("%w: %w: %v is in cluster %v, not %v", ErrRefused, ErrOtherCluster, from, r.Cluster, p.config.Cluster)
-	case id.Joined() && f.Version > 0 && f.Origin != id.Roster.Origin:
-		return f, fmt.Errorf("%w: %w: %v began with another cluster name, protocol, first members or backup", ErrRefused, ErrOtherCluster, from)
+		return f, fmt.Errorf("%w: %w: %v is in cluster %v, not %v",
+			ErrRefused, ErrOtherCluster, from, r.Cluster, p.config.Cluster)
+	case id.Joined() && f.Version > 0 && f.Origin != id.Roster.Origin: // a side that has yet to join has no origin
+		return f, fmt.Errorf("%w: %w: %v began with another cluster name, protocol, first members or backup",
+			ErrRefused, ErrOtherCluster, from)
 	case !known && id.Joined() && f.Version <= id.Roster.Version:
 		return f, fmt.Errorf("%w: %w: %v", ErrRefused, ErrNotMember, from)
 	}
@@ -175,9 +192,12 @@ func (p *logPeers) admit(id *roster.Identity, from consensus.ID, known bool, raw
 // currentSender returns the member that sent a frame, unless the sender meant an earlier membership
 // of either side, or numbers members in a way that this replica does not know yet.
 func currentSender(id *roster.Identity, from consensus.ID, f roster.Frame) (roster.Member, bool) {
-	m, ok := id.Roster.Find(from)
-	return m, ok && f.Nonce != 0 && f.Origin == id.Roster.Origin && id.Active() &&
-		max(m.Since, id.Self.Since) <= f.Version && f.Version <= id.Roster.Version
+	m, listed := id.Roster.Find(from)
+	bothActive := listed && f.Nonce != 0 && id.Active() // only an active sender shows its nonce
+	sameCluster := f.Origin == id.Roster.Origin
+	afterBothWereAdded := f.Version >= max(m.Since, id.Self.Since)
+	knownNumbers := f.Version <= id.Roster.Version
+	return m, bothActive && sameCluster && afterBothWereAdded && knownNumbers
 }
 
 // receive notes what a frame shows of its sender, and reports whether the rules are to get its body.
@@ -191,7 +211,9 @@ func (link *logLink) receive(tx *stm.Tx, id *roster.Identity, f roster.Frame) bo
 	}
 	m, current := currentSender(id, link.id, f)
 	if current && id.NonceOf(m) != f.Nonce {
-		s.emptied, current = f.Nonce, false
+		// The member has lost the store with its votes and entries, so the rules must not count it.
+		s.emptied = f.Nonce
+		current = false
 	}
 	if s != link.state.Get(tx) {
 		link.state.Set(tx, s)

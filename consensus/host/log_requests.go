@@ -34,6 +34,7 @@ func (p Proposal) Result(tx *stm.Tx) ([]byte, error) {
 	return b, err
 }
 
+// Submit implements [Log.Submit].
 func (q *logRequests) Submit(ctx context.Context, command []byte) (Proposal, error) {
 	body, size, err := q.proposalBody(ctx, command)
 	if err != nil {
@@ -51,7 +52,9 @@ func (q *logRequests) proposalBody(ctx context.Context, command []byte) (func(id
 	if err := q.checkLeads(ctx); err != nil {
 		return nil, 0, err
 	}
-	data := append(append(make([]byte, 0, 1+len(command)), commandEntry), command...)
+	data := make([]byte, 0, 1+len(command)) // a copy, since the log keeps it
+	data = append(data, commandEntry)
+	data = append(data, command...)
 	if q.fixed {
 		data = data[1:]
 	}

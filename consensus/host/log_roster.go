@@ -18,30 +18,52 @@ import (
 // identityAfter returns id itself unless a frame from a known sender changes it. nonce is for the
 // store of a replica that joins with this frame.
 func (p *logPeers) identityAfter(id *roster.Identity, from consensus.ID, f roster.Frame, nonce uint64) *roster.Identity {
+	// A removed member keeps its link so that it can be shown its removal, but it has no say. A frame
+	// from Self is a committed roster from our own log, which counts even after our removal.
 	if from != p.config.Self && slices.Contains(id.Roster.Departed, from) {
 		return id
 	}
 	switch body := f.Body.(type) {
 	case roster.Roster:
-		if id.Joined() && body.Origin == id.Roster.Origin && body.Version > id.Roster.Version {
-			next := *id
-			next.Roster = body
-			id = &next
-		} else if self, added := body.Find(p.config.Self); added && !id.Joined() && !p.store.isFormer(body, self) {
-			// Members become voters only after they have caught up, so a voter has had a store.
-			id = &roster.Identity{Self: self, Nonce: nonce, Roster: body, Lost: body.Config.Has(self.Number)}
-		}
+		id = p.identityWithRoster(id, body, nonce)
 	case roster.Emptied:
+		// A peer knows this member with another store, whose votes and entries this one lacks
+		// (TestHostedMemberWithAnotherStoreIsRefused). A notice with another nonce is not about this store.
 		if id.Joined() && body.Nonce == id.Nonce {
 			next := *id
 			next.Lost = true
 			return &next
 		}
 	}
+	// A member's first nonce is recorded, so that logLink.receive notices if it returns with another store.
 	if m, current := currentSender(id, from, f); current && id.NonceOf(m) == 0 {
 		return id.WithNonce(m, f.Nonce)
 	}
 	return id
+}
+
+// identityWithRoster returns id itself unless a committed roster is newer than its own, or lets the
+// replica join.
+func (p *logPeers) identityWithRoster(id *roster.Identity, r roster.Roster, nonce uint64) *roster.Identity {
+	if id.Joined() {
+		// Rosters come from peers and from our own log, in any order. Versions compare only within a cluster.
+		newer := r.Origin == id.Roster.Origin && r.Version > id.Roster.Version
+		if !newer {
+			return id
+		}
+		next := *id
+		next.Roster = r
+		return &next
+	}
+	// A lagging peer may still list the membership whose store DeleteLog has deleted. Joining under that
+	// would look like a loss of data, and stop the replica.
+	self, listed := r.Find(p.config.Self)
+	if !listed || p.store.isFormer(r, self) {
+		return id
+	}
+	// Members become voters only after they have caught up, so a voter has had a store
+	// (TestEmptiedVoterRemembersItsLossThroughAPowerCut).
+	return &roster.Identity{Self: self, Nonce: nonce, Roster: r, Lost: r.Config.Has(self.Number)}
 }
 
 // followRoster handles the deferred frames. It is the only writer of the identity.

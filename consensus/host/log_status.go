@@ -103,39 +103,55 @@ func (mon *logMonitor) idle(tx *stm.Tx) bool {
 	return led && !mon.fetcher.needed(tx) && mon.core.Applied.Get(tx) >= max(mon.core.Committed.Get(tx), mon.core.Progress.Get(tx).Last)
 }
 
+// status returns the replica's Status, with what it is waiting for, if anything.
 func (mon *logMonitor) status(tx *stm.Tx) Status {
-	id, activity := mon.membership.identity.Get(tx), mon.activity.Get(tx)
-	r, leads, last := id.Roster, mon.core.Leads(tx), mon.core.Progress.Get(tx).Last
-	leader, led := mon.membership.Leader(tx)
+	id := mon.membership.identity.Get(tx)
+	activity := mon.activity.Get(tx)
+	leads := mon.core.Leads(tx)
+	last := mon.core.Progress.Get(tx).Last
+	leader, hasLeader := mon.membership.Leader(tx)
+	r := id.Roster
 	s := Status{
-		Voting: id.Active() && r.Config.Has(id.Self.Number),
-		Epoch:  logEpoch(r), Height: mon.core.Applied.Get(tx), Round: mon.core.Leadership.Get(tx).Term, Leader: r.Index(leader),
-		Quorum: consensus.Majority(consensus.Weight(len(r.Config.Voters))), Idle: mon.idle(tx), Since: activity.since,
+		Voting: id.Active() && r.Config.Has(id.Self.Number), // a learner is active too
+		Epoch:  logEpoch(r),
+		Height: mon.core.Applied.Get(tx),
+		Round:  mon.core.Leadership.Get(tx).Term,
+		Leader: r.Index(leader),
+		Quorum: consensus.Majority(consensus.Weight(len(r.Config.Voters))),
+		Idle:   mon.idle(tx),
+		Since:  activity.since,
 		Log: &LogStatus{
-			Committed: max(mon.core.Committed.Get(tx), mon.core.Applied.Get(tx)), Compacted: mon.compacted.Get(tx).index,
-			Removed: id.Joined() && !id.Active(), Replaying: mon.replaying.Get(tx),
+			// An applied entry is committed, even if the rules have not reported that since the start.
+			Committed: max(mon.core.Committed.Get(tx), mon.core.Applied.Get(tx)),
+			Compacted: mon.compacted.Get(tx).index,
+			Removed:   id.Joined() && !id.Active(), // one that waits to be added is not active either
+			Replaying: mon.replaying.Get(tx),
 		},
 	}
 	s.Stats.Decided, s.Stats.Rounds = mon.core.Counts(tx)
-	heard := func(peer consensus.ID) bool { // a follower hears only its leader, and misses nobody
-		return peer == mon.config.Self || led && !leads || mon.peers.link(tx, peer).heard.Get(tx) ||
-			slices.Contains(activity.heard[0], peer) || slices.Contains(activity.heard[1], peer)
+
+	follows := hasLeader && !leads // a follower hears only its leader, and so misses nobody
+	present := func(peer consensus.ID) bool {
+		return peer == mon.config.Self || follows || mon.heardRecently(tx, peer, activity)
 	}
 	for i, m := range r.Members {
-		member, detail := consensus.Member{ID: m.ID}, LogMemberStatus{Meta: m.Meta, Learner: !r.Config.Has(m.Number)}
-		if !detail.Learner {
+		member := consensus.Member{ID: m.ID}
+		detail := LogMemberStatus{Meta: m.Meta, Learner: !r.Config.Has(m.Number), Match: last}
+		if !detail.Learner { // no quorum needs a learner, so it has no weight and is never missing
 			member.Weight = 1
-			if !heard(m.ID) {
+			if !present(m.ID) {
 				s.Missing = append(s.Missing, i)
 			}
 		}
-		detail.Match = last
-		if leads && m.ID != mon.config.Self {
-			detail.Match, detail.CatchingUp = min(matchIndex(tx, mon.core, m.Number), last), mon.readers.serves(tx, m.Number)
+		if leads && m.ID != mon.config.Self { // only the leader knows how far the others are
+			detail.Match = min(matchIndex(tx, mon.core, m.Number), last) // so Lag cannot wrap around
+			detail.CatchingUp = mon.readers.serves(tx, m.Number)
 			detail.Lag = last - detail.Match
 		}
-		s.Members, s.Log.Members = append(s.Members, memberStatus(member)), append(s.Log.Members, detail)
+		s.Members = append(s.Members, memberStatus(member))
+		s.Log.Members = append(s.Log.Members, detail)
 	}
+
 	switch {
 	case !id.Active():
 		s.Waiting = "a cluster to add this replica"
@@ -147,8 +163,15 @@ func (mon *logMonitor) status(tx *stm.Tx) Status {
 		s.Waiting = "a snapshot"
 	case s.Height < s.Log.Committed:
 		s.Waiting = fmt.Sprintf("the state machine to reach entry %d", s.Log.Committed)
-	case !led && r.Joint().Met(heard):
+	case !hasLeader && r.Joint().Met(present): // without a quorum no election can succeed, and Missing says why
 		s.Waiting = "an election"
 	}
 	return s
+}
+
+// heardRecently reports whether a frame has come from another member since the last tick, or in one of
+// the two periods before. Each tick clears the link's own mark.
+func (mon *logMonitor) heardRecently(tx *stm.Tx, peer consensus.ID, activity logActivity) bool {
+	return mon.peers.link(tx, peer).heard.Get(tx) ||
+		slices.Contains(activity.heard[0], peer) || slices.Contains(activity.heard[1], peer)
 }

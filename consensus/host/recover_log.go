@@ -11,8 +11,12 @@ import (
 	"github.com/synodkit/synod/env"
 )
 
+// recoverLog implements [Recover] for a log. It makes the log in the copy that of c.Self where the protocol
+// allows that, and otherwise deletes it or refuses. For a fixed form, f has only a name, and
+// traits.Recovers says whether the member may continue.
 func (f anyLogFamily) recoverLog(ctx context.Context, c RecoverConfig, traits Traits) error {
-	config := Config{Store: c.Store, Self: c.Self, Log: LogConfig{Machine: struct{ StateMachine }{}}} // nothing is applied
+	unusedMachine := struct{ StateMachine }{} // nothing is applied
+	config := Config{Store: c.Store, Self: c.Self, Log: LogConfig{Machine: unusedMachine}}
 	if err := config.validateForLog(); err != nil {
 		return err
 	}
@@ -27,16 +31,24 @@ func (f anyLogFamily) recoverLog(ctx context.Context, c RecoverConfig, traits Tr
 	}
 	position := slices.Index(c.Members, c.Self)
 	self, listed := id.Roster.Find(c.Self)
+	isMember := position >= 0 || listed
+	hasFixedLog := hasLog && !id.Joined() // a fixed form stores no identity
 	switch {
-	case position < 0 && !listed: // it has never voted
+	case !isMember:
+		// It has never voted, so nobody relies on its log.
 		return l.forget(ctx)
-	case hasLog && traits.Recovers && !id.Joined(): // a fixed form has no roster, and numbers its members by position
+	case hasFixedLog && traits.Recovers:
+		// A fixed form has no roster, and numbers its members by position.
 		return rule.Reassign(ctx, c.Store, l.tableName(), rule.Peer(position))
 	case hasLog && listed && f.Recover != nil:
+		// Only the hook declares that a member may continue with another's votes and entries.
 		return f.adoptLog(ctx, l, &id, self, c)
 	case c.Restart:
+		// All members begin a new log together. One that did so alone would have forgotten votes and
+		// entries on which the others rely.
 		return l.forget(ctx)
 	case !hasLog && traits.Recovers:
+		// Another copy would do, so this is no reason to restart all members.
 		return fmt.Errorf("%w: the copy has no log of %s; take a member's", ErrConfig, f.Name)
 	}
 	return fmt.Errorf("%w: %s cannot continue from the log in this copy", ErrNeedsRestart, f.Name)

@@ -60,23 +60,26 @@ func (s *snapshotExchange) offerOnDemand(ctx context.Context, k *snapshot.Keeper
 // planOnDemand opens a view for peers if one has asked and the other members will choose this height too.
 func (s *snapshotSchedule) planOnDemand(ctx context.Context) error {
 	height, demand := s.log.Height(), s.state.demand
+	// A shared snapshot names the tip before its own, which a restart may not replay; see loadBefore.
 	if height > s.planned {
 		if err := s.storeRecentTip(ctx); err != nil {
 			return err
 		}
 	}
-	if s.state.busy || demand.at.Equal(s.served) || env.Now(ctx).Sub(demand.at) > demandLasts {
+	if s.state.busy { // the saver takes one view at a time
+		return nil
+	}
+	// A peer repeats its request for as long as it needs an offer. So each request opens at most one view,
+	// and an old one opens none.
+	if demand.at.Equal(s.served) || env.Now(ctx).Sub(demand.at) > demandLasts {
 		return nil
 	}
 	open := optional(ctx, s.saver.shared.List)
-	if n := len(open); n >= lentViewsMax || n > 0 && open[n-1].Index >= height {
+	alreadyOffered := len(open) > 0 && open[len(open)-1].Index >= height
+	if alreadyOffered || len(open) >= lentViewsMax {
 		return nil
 	}
-	stride := uint64(demandStride) // a member that was busy at the last height has more time until the next
-	for range open {
-		stride *= demandStride
-	}
-	if height == demand.height && !demand.still || height != demand.height && height%stride != 0 {
+	if !demand.isCommonHeight(height, len(open)) {
 		return nil
 	}
 	if err := s.loadBefore(); err != nil || !s.canShare() {
@@ -84,6 +87,21 @@ func (s *snapshotSchedule) planOnDemand(ctx context.Context) error {
 	}
 	s.served = demand.at
 	return s.share()
+}
+
+// isCommonHeight reports whether the other members are likely to open a view at this replica's height too.
+// A view that too few of them sign is of no use to the peer. views is the number of those that are open.
+func (d snapshotDemand) isCommonHeight(height uint64, views int) bool {
+	if height == d.height {
+		// Each member may have got the request at another height. Only a second request at the same
+		// height suggests that the chain stands still, with the same tip on all members.
+		return d.still
+	}
+	stride := uint64(demandStride) // a member that was busy at the last height has more time until the next
+	for range views {
+		stride *= demandStride
+	}
+	return height%stride == 0
 }
 
 func (s *snapshotSchedule) storeRecentTip(ctx context.Context) error {

@@ -31,38 +31,44 @@ const (
 )
 
 // Locate returns the undecided ancestors of a position, given as in host.Build, oldest first.
-// It calls Need for each.
+// It calls Need for each. It returns none unless the outlook is Ready.
 func (s *Set) Locate(height uint64, parent chain.Hash) (pending []*Body, _ Outlook) {
-	next := s.base.Height + 1
 	if s.config.Layout == Unordered {
 		return nil, Ready
 	}
-	if parent == (chain.Hash{}) {
-		if height = cmp.Or(height, s.base.Start); height > next {
-			return nil, Waits
+	next := s.base.Height + 1
+	if parent == (chain.Hash{}) { // it stands for the body that is decided at height-1
+		height = cmp.Or(height, s.base.Start)
+		if height > next {
+			return nil, Waits // for that decision
 		}
 		parent = s.base.Body
 	}
-	for parent != s.base.Body { // height is that of parent's child, or 0 if it is not known
+	// Walk back to the last decision. height is that of parent's child, or 0 if it is not known.
+	for parent != s.base.Body {
 		if height != 0 && height <= next {
-			return nil, RuledOut
+			return nil, RuledOut // the parent is at a decided height, and is not the last decision
 		}
 		if height > next+pendingMax {
+			// The ancestors would all be held in memory (TestNoAncestorIsFetchedForAPositionTooFarAhead).
 			return nil, Waits
 		}
 		b := s.Need(parent)
 		if b == nil {
-			return nil, Waits
+			return nil, Waits // its own parent is not known until it has been fetched
 		}
-		if b.Malformed != nil || b.Height < next || height != 0 && b.Height != height-1 {
+		// A body states its own height, which must be undecided and one below that of its child.
+		fitsChild := height == 0 || b.Height == height-1
+		if b.Malformed != nil || b.Height < next || !fitsChild {
 			return nil, RuledOut
 		}
-		pending, height, parent = append(pending, b), b.Height, b.Parent
+		pending = append(pending, b)
+		height, parent = b.Height, b.Parent
 	}
 	switch {
-	case height != 0 && height != next:
+	case height != 0 && height != next: // the child of the last decision claims another height
 		return nil, RuledOut
-	case len(pending) > 0 && s.config.Layout == Sequence:
+	case len(pending) > 0 && s.config.Layout == Sequence: // the application needs a decided parent
 		return nil, Waits
 	}
 	slices.Reverse(pending)
