@@ -17,8 +17,13 @@ import (
 //
 // A block that takes far longer than recent ones, such as one with a migration, lengthens it only for its height.
 //
-// Silent members do not lengthen it, and neither do slow ones with less weight than Traits.Witness, unless
-// several rounds of that height have failed.
+// Silent members do not lengthen it. Slow ones lengthen it for later heights only if they have the weight
+// of Traits.Witness. That threshold does not apply to a slow block: once the Round of the rules' [View] is 4
+// or more, one valid block of any member, even a faulty one, adds three times the time that it took to
+// validate, until its height is applied. Where rounds go on across heights, as in Jolteon, ICC and
+// Snowman, that needs no failed round. A block that this replica has built counts in every round. Set
+// Pace.Max to bound the effect.
+//
 // The result changes while the rules run, so use it only to arm timers. Nothing is measured in a model,
 // or with Traits.Forks or Traits.Merges.
 func (e Epoch) Timeout(failed uint64) time.Duration {
@@ -82,6 +87,7 @@ const (
 	// In the first quickRounds of a height, a member counts only its own slow block, and does not wait for it.
 	// Each round starts a build at another member, so those of a small cluster all time it at once. In a
 	// larger one that would take too long, so later rounds let all members time the proposer's block.
+	// Rules whose rounds go on across heights are past quickRounds after their first few blocks.
 	quickRounds = 4
 
 	// A proposer's samples expire after sampleHeights, and sampleTurns more for each member.
