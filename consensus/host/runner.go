@@ -69,19 +69,21 @@ func (h *runner) begin(ctx context.Context, c *Config) (err error) {
 	h.relay.BeginEpoch(h.gate, h.bodies.Get, int(e.Self))
 	h.backlog.ReleaseFacts(func(gate.Position) bool { return true }) // to check their authors
 	wiring := rule.Wiring{Self: e.Self, Cluster: c.Cluster[:], Out: h.link.send, Trace: c.Trace}
-	if e.Voting() {
+	if e.Voting() { // other replicas sign nothing, so their rules need no store
 		wiring.Store = h.link
 	}
 	table := h.family.table(*e)
 	h.omitted = newOmissions(table.Rules, h.family.traits, e.Self)
-	if h.table, h.link.space, err = openTable(ctx, table, records.TableName(h.family.name, e.signed()), wiring); err != nil {
+	name := records.TableName(h.family.name, e.signed())
+	if h.table, h.link.space, err = openTable(ctx, table, name, wiring); err != nil {
 		return err
 	}
 	h.link.floors = h.link.readFloors()
 	h.setFloors(h.link.floors)
 	h.report.emit(ctx, Event{Kind: EventEpoch})
 	h.stall.reset(env.Now(ctx))
-	if last := h.log.Range().Find(e.Applied); last != nil && e.Applied >= e.First {
+	decidedInEpoch := e.Applied >= e.First
+	if last := h.log.Range().Find(e.Applied); last != nil && decidedInEpoch {
 		e.LastProof = string(last.Proof)
 		h.facts.postLearned(ctx, last)
 		h.omitted.applied(true)
@@ -92,20 +94,40 @@ func (h *runner) begin(ctx context.Context, c *Config) (err error) {
 
 // wakeup is everything that the host has to handle next.
 type wakeup struct {
-	fromRules                 []rule.Message
-	finished                  jobResult
-	arrivals                  inbox.Arrivals
-	branch                    *Branch
-	digests                   []chain.Hash
-	saves                     *saveState
-	signatures                [][]byte
-	slotTime                  time.Time // with tick
-	posted                    int
-	work, tick, repeat, retry bool
-	newVersion                bool
-	overdueChanged            bool
+	fromRules  []rule.Message
+	finished   jobResult  // of the application's job
+	posted     int        // how many queued messages the rules have taken
+	saves      *saveState // of snapshots, if it has changed
+	signatures [][]byte   // from an external signer
+	newVersion bool       // the replica runs a newer version than its table
+
+	// These are set only by pollInput.
+	arrivals       inbox.Arrivals
+	backlog        bool         // earlier input of peers is ready
+	work           bool         // the idle rules are due a Work
+	branch         *Branch      // that a gadget's producer has selected
+	digests        []chain.Hash // of earlier states, confirmed by the members
+	tick           bool         // a slot has begun
+	slotTime       time.Time    // with tick
+	retry          bool         // a build or a validation that was put off is due
+	repeat         bool         // the stallTimer may have expired
+	overdueChanged bool         // the rules are due an Overdue
 }
 
+// hasEvent reports whether there is anything to handle, apart from a new version.
+func (w *wakeup) hasEvent() bool {
+	ofRules := len(w.fromRules) > 0 || w.posted > 0
+	ofPeers := len(w.arrivals) > 0 || w.backlog || w.digests != nil
+	ofApplication := w.finished != nil || w.work || w.branch != nil || w.overdueChanged
+	ofOtherTasks := len(w.signatures) > 0 || w.saves != nil
+	ofTimers := w.tick || w.retry || w.repeat
+	return ofRules || ofPeers || ofApplication || ofOtherTasks || ofTimers
+}
+
+// active reports whether the rules have started and their table has not ended.
+func (h *runner) active() bool { return h.started && !h.over }
+
+// serve handles events until the table ends.
 func (h *runner) serve(ctx context.Context) error {
 	for wait := h.wait; !h.over; {
 		if err := ctx.Err(); err != nil { // under a flood the transaction never waits, and would not notice
@@ -122,44 +144,92 @@ func (h *runner) serve(ctx context.Context) error {
 	return nil
 }
 
+// wait takes all events that are ready, and retries the transaction if there is none.
 func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
-	w := wakeup{fromRules: h.link.take(tx), finished: h.task.takeResult(tx), posted: h.rules.offer(tx, h.table), saves: h.snapshots.poll(tx)}
-	backlog := false
-	if h.started && w.posted == h.rules.len() { // busy rules hold the peers back
-		if backlog = h.backlog.Ready(); !backlog {
-			w.arrivals = h.shared.inbox.Take(tx)
-		}
-		outrunsSigner := h.pacer.alone && h.facts.unsigned.full()       // no peer would hold such a member back
-		w.work = h.task.free() && !outrunsSigner && h.pacer.workDue(tx) // Config.Work may share the application's state
-		w.branch = h.branches.poll(tx, h.log.Height())
-		if h.verdicts.wantsDigests {
-			w.digests = h.shared.digests.longerThan(tx, h.log.Digests())
-		}
-		w.slotTime, w.tick = h.pacer.tickDue(tx)
-		w.retry = h.verdicts.retryDue(tx) || h.proposer.retryDue(tx)
-		w.repeat = h.mayRepeat() && h.alarm.rung(tx)
-		w.overdueChanged = h.pacer.overdue != h.requests.anyOverdue(tx)
+	var w wakeup
+	w.fromRules = h.link.take(tx)
+	w.finished = h.task.takeResult(tx)
+	w.posted = h.rules.offer(tx, h.table)
+	w.saves = h.snapshots.poll(tx)
+	// The queue of the rules has no bound of its own, so busy rules hold further input back. That
+	// input then waits in the inbox, which is bounded for each peer.
+	rulesKeepUp := w.posted == h.rules.len()
+	if h.started && rulesKeepUp {
+		w = h.pollInput(tx, w)
 	}
 	w.signatures = h.facts.unsigned.poll(tx)
-	w.newVersion = h.started && h.epoch.Version < h.family.traits.Version && h.epoch.Version < h.versions.own.Get(tx).Running
+	if h.started && h.epoch.Version < h.family.traits.Version {
+		w.newVersion = h.epoch.Version < h.versions.own.Get(tx).Running
+	}
+
 	if h.task.free() && h.shared.exchange.fetched.Get(tx) != nil {
 		return w, errSnapshotFetched
 	}
 	if err := h.shared.failed.Get(tx); err != nil {
 		return w, err
 	}
-	if len(w.fromRules)+len(w.arrivals)+len(w.signatures)+w.posted > 0 || w.finished != nil || w.branch != nil || w.digests != nil || w.saves != nil ||
-		backlog || w.work || w.tick || w.retry || w.repeat || w.overdueChanged || w.newVersion && h.maySwitch() || h.task.lookDue(tx) {
+	// newVersion stays true until the switch, so the loop would spin while that is not possible.
+	switchDue := w.newVersion && h.maySwitch()
+	if w.hasEvent() || switchDue || h.task.lookDue(tx) {
 		return w, nil
 	}
 	return w, stm.ErrRetry
 }
 
+// pollInput returns w with the input of peers, the timers, and whatever else may give the rules more to do.
+func (h *runner) pollInput(tx *stm.Tx, w wakeup) wakeup {
+	w.backlog = h.backlog.Ready()
+	if !w.backlog {
+		w.arrivals = h.shared.inbox.Take(tx)
+	}
+	// The rules count their own votes before these are signed. No peer holds back a member that is a
+	// quorum by itself, so it would run ahead of a slow signer.
+	outrunsSigner := h.pacer.alone && h.facts.unsigned.full()
+	// Config.Work may share the application's state, so it is not called during a job.
+	w.work = h.task.free() && !outrunsSigner && h.pacer.workDue(tx)
+	w.branch = h.branches.poll(tx, h.log.Height())
+	if h.verdicts.wantsDigests {
+		w.digests = h.shared.digests.longerThan(tx, h.log.Digests())
+	}
+	w.slotTime, w.tick = h.pacer.tickDue(tx)
+	w.retry = h.verdicts.retryDue(tx) || h.proposer.retryDue(tx)
+	w.repeat = h.mayRepeat() && h.alarm.rung(tx)
+	w.overdueChanged = h.pacer.overdue != h.requests.anyOverdue(tx)
+	return w
+}
+
+// handle passes the events of a wakeup to the components, and publishes the result. The input of
+// peers comes last.
 func (h *runner) handle(ctx context.Context, w wakeup) error {
 	h.task.look(env.Now(ctx))
 	h.rules.drop(w.posted)
 	h.backlog.Add(w.arrivals)
-	if w.retry || w.digests != nil || w.saves != nil || w.finished != nil {
+	h.handleSignals(ctx, &w)
+	if err := h.handleOwnOutput(ctx, &w); err != nil {
+		return err
+	}
+	// The output may have begun a decision or ended the epoch, so maySwitch is asked again.
+	if w.newVersion && h.maySwitch() {
+		h.endForSwitch()
+	}
+	if h.backlog.Ready() && h.active() {
+		// Publish first, so that this replica's votes do not wait while it verifies those of others.
+		if len(w.fromRules) > 0 || w.finished != nil {
+			if err := h.flush(ctx); err != nil {
+				return err
+			}
+		}
+		if err := h.fromPeers(ctx, h.backlog.Take()); err != nil {
+			return err
+		}
+	}
+	return h.flush(ctx)
+}
+
+// handleSignals acts on the timers, and on the changes of state that other tasks have reported.
+func (h *runner) handleSignals(ctx context.Context, w *wakeup) {
+	mayUnblockRequest := w.retry || w.digests != nil || w.saves != nil || w.finished != nil
+	if mayUnblockRequest {
 		h.replan.raise()
 	}
 	if w.saves != nil {
@@ -180,14 +250,18 @@ func (h *runner) handle(ctx context.Context, w wakeup) error {
 	if w.work {
 		h.pacer.sendWork()
 	}
-	if w.tick {
+	if w.tick { // the slot is also the current round for admission
 		h.gate.Reach(gate.View{Round: h.pacer.sendTick(w.slotTime)})
 	}
-	if w.repeat && h.stall.expire(env.Now(ctx)) {
+	if w.repeat && h.stall.expire(env.Now(ctx)) { // the alarm may ring early
 		h.repeat(ctx)
 	}
-	for _, u := range h.facts.unsigned.complete(w.signatures) {
-		if err := h.facts.send(ctx, u.fact, u.to, true); err != nil {
+}
+
+// handleOwnOutput acts on what the signer, the rules and the application have returned.
+func (h *runner) handleOwnOutput(ctx context.Context, w *wakeup) error {
+	for _, signed := range h.facts.unsigned.complete(w.signatures) {
+		if err := h.facts.send(ctx, signed.fact, signed.to, true); err != nil {
 			return err
 		}
 	}
@@ -197,74 +271,30 @@ func (h *runner) handle(ctx context.Context, w wakeup) error {
 		}
 	}
 	if w.finished != nil {
-		if err := h.task.finish(ctx, w.finished); err != nil {
-			return err
-		}
+		return h.task.finish(ctx, w.finished)
 	}
-	if w.newVersion && h.maySwitch() {
-		h.endForSwitch()
-	}
-	if h.backlog.Ready() && h.started && !h.over {
-		if len(w.fromRules) > 0 || w.finished != nil { // own votes do not wait for others' signatures
-			if err := h.flush(ctx); err != nil {
-				return err
-			}
-		}
-		if err := h.fromPeers(ctx, h.backlog.Take()); err != nil {
-			return err
-		}
-	}
-	return h.flush(ctx)
+	return nil
 }
 
 // flush makes all that has been handled visible to the rules, the application and the peers, in
 // one transaction.
 func (h *runner) flush(ctx context.Context) error {
-	if h.started && !h.over {
+	if h.active() {
 		if err := h.plan(ctx); err != nil {
 			return err
 		}
-		if h.gate.TakeMoved() {
+		if h.gate.TakeMoved() { // early facts may be within the window now
 			h.backlog.ReleaseFacts(h.gate.Due)
 		}
 	}
 	if err := h.check(ctx); err != nil {
 		return fmt.Errorf("%s: an invariant of the host is broken: %w", h.family.name, err)
 	}
-	h.report.Stats.Bodies, h.report.Stats.EarlyBytes = h.bodies.Len(), h.backlog.EarlyBytes()
-	status := h.report.Status
-	if status.Waiting == "" && h.started && !h.over {
-		status.Waiting = h.omitted.missing()
-	}
-	factsChanged, served, letters := h.gate.TakeChanged(), h.bodies.TakeChanged(), h.direct.takeLetters()
+
+	// A transaction may run more than once, so the components change only before and after it.
+	changes := h.takeChanges()
 	posted, err := stm.Query(ctx, func(tx *stm.Tx) int {
-		out := &h.shared
-		h.journal.Publish(tx)
-		h.task.publish(tx)
-		h.relay.Publish(tx)
-		if h.mayRepeat() {
-			h.alarm.ringBy(tx, h.stall.at)
-		}
-		if factsChanged {
-			out.facts.Set(tx, h.gate.Held())
-		}
-		if served != nil {
-			out.bodies.Set(tx, served)
-		}
-		if h.logChanged {
-			out.decided.Set(tx, h.log.Range())
-		}
-		out.digests.publish(tx, h.log.Digests(), h.logChanged, h.verdicts.wantsDigests)
-		if members := h.log.Tip().Members(); out.members.Get(tx) != members {
-			out.members.Set(tx, members)
-			h.versions.epoch.Set(tx, status.Epoch)
-			out.outboxes.reset(tx, members)
-		}
-		if !slices.Equal(out.missing.Get(tx), h.bodies.Missing()) {
-			out.missing.Set(tx, slices.Clone(h.bodies.Missing()))
-		}
-		out.outboxes.put(tx, letters, out.outboxBytes)
-		out.progress.Set(tx, status)
+		h.publish(tx, &changes)
 		return h.rules.offer(tx, h.table)
 	})
 	if err != nil {
@@ -278,16 +308,75 @@ func (h *runner) flush(ctx context.Context) error {
 	return h.journal.Tidy(ctx, h.epoch.Voting())
 }
 
+// flushedChanges is what a flush has taken from the components.
+type flushedChanges struct {
+	status       Status
+	factsChanged bool
+	bodies       map[chain.Hash][]byte // nil if they have not changed
+	letters      []letter
+}
+
+// takeChanges returns the status, and what has changed since the last flush.
+func (h *runner) takeChanges() (c flushedChanges) {
+	h.report.Stats.Bodies = h.bodies.Len()
+	h.report.Stats.EarlyBytes = h.backlog.EarlyBytes()
+	c.status = h.report.Status
+	if c.status.Waiting == "" && h.active() { // an omission is only a suspicion, so a known cause wins
+		c.status.Waiting = h.omitted.missing()
+	}
+	c.factsChanged = h.gate.TakeChanged()
+	c.bodies = h.bodies.TakeChanged()
+	c.letters = h.direct.takeLetters()
+	return c
+}
+
+// publish writes the Vars that other tasks read.
+func (h *runner) publish(tx *stm.Tx, c *flushedChanges) {
+	out := &h.shared
+	h.journal.Publish(tx)
+	h.task.publish(tx)
+	h.relay.Publish(tx)
+	if h.mayRepeat() {
+		h.alarm.ringBy(tx, h.stall.at)
+	}
+	if c.factsChanged {
+		out.facts.Set(tx, h.gate.Held())
+	}
+	if c.bodies != nil {
+		out.bodies.Set(tx, c.bodies)
+	}
+	if h.logChanged {
+		out.decided.Set(tx, h.log.Range())
+	}
+	out.digests.publish(tx, h.log.Digests(), h.logChanged, h.verdicts.wantsDigests)
+	if members := h.log.Tip().Members(); out.members.Get(tx) != members {
+		out.members.Set(tx, members)
+		h.versions.epoch.Set(tx, c.status.Epoch)
+		out.outboxes.reset(tx, members)
+	}
+	if !slices.Equal(out.missing.Get(tx), h.bodies.Missing()) {
+		out.missing.Set(tx, slices.Clone(h.bodies.Missing()))
+	}
+	out.outboxes.put(tx, c.letters, out.outboxBytes)
+	out.progress.Set(tx, c.status)
+}
+
 // checkEvery is the number of flushes between checks while nothing is decided. A check reads all state.
 const checkEvery = 64
 
 // check verifies the invariants of the components, in a simulation only.
 func (h *runner) check(ctx context.Context) error {
-	if h.flushes++; !h.logChanged && h.flushes%checkEvery != 0 || seam.From(ctx) == nil {
+	h.flushes++
+	due := h.logChanged || h.flushes%checkEvery == 0
+	if !due || seam.From(ctx) == nil {
 		return nil
 	}
+	// The gate does not advance with the last decision of its epoch.
 	if !h.over && h.gate.Applied() != h.log.Height() {
 		return fmt.Errorf("the gate is at height %d and the log at %d", h.gate.Applied(), h.log.Height())
 	}
-	return errors.Join(h.gate.Check(), h.bodies.Check(), h.log.Check(), h.journal.Check(), h.relay.Check(), h.backlog.Check(), h.decider.check())
+	return errors.Join(
+		h.gate.Check(), h.bodies.Check(), h.log.Check(), h.journal.Check(),
+		h.relay.Check(), h.backlog.Check(), h.decider.check(),
+	)
 }

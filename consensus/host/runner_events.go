@@ -54,6 +54,8 @@ func (h *runner) fromRules(ctx context.Context, m rule.Message) error {
 	h.omitted.sent(m.Body, h.log.Height())
 	switch x := m.Body.(type) {
 	case rulesStarted:
+		// The host knows this member's stored facts now. Any earlier, a peer's copy of one would
+		// have looked like a loss of data: see voteGuard.forgotten.
 		h.started = true
 		h.inheritFacts(ctx)
 		return h.facts.replay(ctx)
@@ -83,53 +85,68 @@ func (h *runner) fromRules(ctx context.Context, m rule.Message) error {
 	return nil
 }
 
+// setFloors forgets the facts that the rules have left behind.
 func (h *runner) setFloors(floors poolFloors) {
 	h.gate.SetFloors(floors)
 	h.journal.Forget(h.gate.Outdated)
 	h.replan.raise()
 }
 
+// enter takes the rules' report of their view. It returns an error if they are ahead of the log.
 func (h *runner) enter(ctx context.Context, e Entered) error {
-	switch applied := h.log.Height(); {
-	case e.Height != 0 && e.Height <= applied:
+	applied := h.log.Height()
+	aheadOfLog := e.Height > applied+1
+	switch {
+	case e.Height != 0 && e.Height <= applied: // the rules have yet to hear of that decision
 		return nil
-	case e.Height > applied+1 && h.started:
-		return fmt.Errorf("%w: %s entered height %d before height %d was applied", rule.ErrBroken, h.family.name, e.Height, e.Height-1)
-	case e.Height > applied+1: // the store has the rules' state, but not the decisions before it
+	case aheadOfLog && h.started:
+		return fmt.Errorf("%w: %s entered height %d before height %d was applied",
+			rule.ErrBroken, h.family.name, e.Height, e.Height-1)
+	case aheadOfLog: // the store has the rules' state, but not the decisions before it
 		return h.guard.refuseToVote(ctx, e.Height)
 	}
-	if e.Leader < 0 || e.Leader >= h.epoch.Members.Len() {
+	if e.Leader < 0 || e.Leader >= h.epoch.Members.Len() { // readers of Status use it as an index
 		e.Leader = -1
 	}
 	now := env.Now(ctx)
 	was := h.pacer.enter(e, now)
 	h.report.entered(e)
-	if was.Idle && !e.Idle {
+	if was.Idle && !e.Idle { // the time without work does not count as a stall
 		h.report.Since = now
 		h.stall.reset(now)
 	}
 	h.gate.Reach(gate.View(e.View))
-	if e.View == was.View {
-		return nil
+	if e.View != was.View {
+		h.beginRound(ctx, e.View)
 	}
-	h.epoch.Entered = e.View
-	h.watch.round = e.Round
+	return nil
+}
+
+// beginRound tells the components that the rules are in another view.
+func (h *runner) beginRound(ctx context.Context, view View) {
+	h.epoch.Entered = view
+	h.watch.round = view.Round
 	if h.family.traits.AbandonsRounds {
 		h.proposer.abandon()
-		h.verdicts.current = gate.View(e.View)
+		h.verdicts.current = gate.View(view)
 		h.replan.raise()
 	}
 	h.gate.Reconsider() // see ErrNotYet
-	if e.Round > 0 && h.requests != nil {
+
+	// Where requests are timed, a round above 0 is a leader change. The new leader gets the full time.
+	if view.Round > 0 && h.requests != nil {
 		h.requests.restart(ctx)
 		h.pacer.setOverdue(false)
 	}
 	h.report.newRound(ctx)
-	return nil
 }
 
+// mayRepeat reports whether repeat has anything to do. Otherwise the stallTimer wakes nobody.
 func (h *runner) mayRepeat() bool {
-	return len(h.gate.Held()) > 0 || h.backlog.Facts.Overflowed() || h.gate.CatchingUp() || h.family.proves == nil
+	return len(h.gate.Held()) > 0 || // facts to send again
+		h.backlog.Facts.Overflowed() || // a full buffer to empty
+		h.gate.CatchingUp() || // a limit on rounds to lift
+		h.family.proves == nil // members to ask for the next decision
 }
 
 // repeat acts on an expiry of the stallTimer.
@@ -140,6 +157,7 @@ func (h *runner) repeat(ctx context.Context) {
 			h.replan.raise()
 		}
 	}
+	// Rounds may pass without any decision, and then the replica has to follow them however far.
 	h.gate.SetCatchingUp(h.decider.decided())
 	h.backlog.DropOverflowed()
 	h.direct.askMembers()
@@ -165,6 +183,7 @@ func (h *runner) plan(ctx context.Context) error {
 	h.verdicts.plan(ctx, wanted)
 	h.proposer.planPrefer(ctx)
 	for _, f := range fetched {
+		// The body of an untimely proposal is not fetched, but it is kept if it has come.
 		if !h.verdicts.untimely(f.View) || h.bodies.Get(firstBody(f)) != nil {
 			needBodies(h.bodies, f.Signed.Bodies)
 		}
@@ -177,6 +196,8 @@ func (h *runner) plan(ctx context.Context) error {
 	return nil
 }
 
+// planApply logs the next decision and has the application apply it, once the decision is known and
+// the application is free.
 func (h *runner) planApply(ctx context.Context) error {
 	d, err := h.decider.plan()
 	if d == nil {
@@ -202,11 +223,14 @@ func (h *runner) planApply(ctx context.Context) error {
 	return nil
 }
 
-// advance moves on from a decision that the application has applied.
+// advance moves on from a decision that the application has applied, to the next height or to the
+// end of the table.
 func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decisions.Tip) error {
 	handsOver := h.app.handsOver(d)
-	if handsOver && after.Start == h.epoch.First {
-		return fmt.Errorf("%w: EndsEpoch was true for height %d, and Apply did not change the members", ErrDiverged, d.Height)
+	sameMembers := after.Start == h.epoch.First
+	if handsOver && sameMembers {
+		return fmt.Errorf("%w: EndsEpoch was true for height %d, and Apply did not change the members",
+			ErrDiverged, d.Height)
 	}
 	for _, b := range d.Decoded {
 		h.bodies.MarkDecided(b)
@@ -217,31 +241,44 @@ func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decis
 	if err := h.log.Advance(ctx, d, after); err != nil {
 		return err
 	}
-	own := h.decider.applied()
+	decidedByRules := h.decider.applied()
 	h.pacer.applied()
-	h.omitted.applied(!own)
-	h.logChanged, h.report.Since = true, env.Now(ctx)
-	if d.Learned {
+	h.omitted.applied(!decidedByRules)
+	h.logChanged = true
+	h.report.Since = env.Now(ctx)
+	if d.Learned { // the replica may be further behind
 		h.direct.askMembers()
 	}
 	h.relay.Cut()
 	h.backlog.ReleaseDecisions(d.Height + 1)
-	if after.Epoch != h.epoch.signed() || !h.epoch.Voting() && h.guard.mayVote() {
+
+	// A table is opened for one epoch and era, and either as a voter or not.
+	epochOver := after.Epoch != h.epoch.signed()
+	beginsToVote := !h.epoch.Voting() && h.guard.mayVote() // it has reached Config.VoteFrom
+	if epochOver || beginsToVote {
 		h.end(ctx, handsOver)
 		return nil
 	}
-	h.epoch.Applied, h.epoch.Rotation, h.epoch.LastProof = after.Height, after.Rotation, string(d.Proof)
+	h.beginHeight(ctx, d, after, decidedByRules)
+	return nil
+}
+
+// beginHeight moves the components and the rules on to the height after d, within the epoch.
+func (h *runner) beginHeight(ctx context.Context, d *decisions.Decision, after decisions.Tip, decidedByRules bool) {
+	h.epoch.Applied = after.Height
+	h.epoch.Rotation = after.Rotation
+	h.epoch.LastProof = string(d.Proof)
 	h.bodies.Advance(after.Base())
 	h.pacemaker.advance(after.Height, h.epoch.Members, h.epoch.thresholds.Witness)
 	h.gate.Advance(after.Height)
 	h.journal.Forget(h.gate.Outdated)
-	h.gate.SetCatchingUp(!own || h.decider.waiting())
+	// The replica lags if it had to learn the decision, or if its rules have made later ones already.
+	h.gate.SetCatchingUp(!decidedByRules || h.decider.waiting())
 	h.stall.reset(env.Now(ctx))
-	if !own {
+	if !decidedByRules {
 		h.facts.postLearned(ctx, d)
 	}
 	h.rules.post(Applied{Height: d.Height})
-	return nil
 }
 
 // end discards all that is undecided, except for the bodies that it hands over.
