@@ -47,10 +47,12 @@ func (c *decider) decided() bool { return c.next != nil }
 // waiting reports whether decisions of the rules have not been applied yet.
 func (c *decider) waiting() bool { return len(c.decides) > 0 }
 
-// decide notes a decision of the rules.
+// decide notes a decision of the rules. They may repeat one, but other bodies at a known height
+// are a fork.
 func (c *decider) decide(x Decide) error {
 	if !c.family.shape.decides(len(x.Bodies)) {
-		return fmt.Errorf("%w: %s decided %d bodies at height %d without Traits.Merges", rule.ErrBroken, c.family.name, len(x.Bodies), x.Height)
+		return fmt.Errorf("%w: %s decided %d bodies at height %d without Traits.Merges",
+			rule.ErrBroken, c.family.name, len(x.Bodies), x.Height)
 	}
 	earlier, known := c.decides[x.Height]
 	if d := c.log.Range().Find(x.Height); d != nil {
@@ -74,50 +76,73 @@ func (c *decider) certify(x Decide) (*decisions.Decision, error) {
 	d := &decisions.Decision{Decision: wire.Decision{Epoch: c.log.Tip().Epoch, Height: x.Height}}
 	for _, hash := range x.Bodies {
 		b := c.bodies.Get(hash)
-		if b == nil || b.Raw == nil {
+		if b == nil || b.Raw == nil { // the bytes of a body over this replica's limit are not kept
 			c.report.Waiting = fmt.Sprintf("the decided body %v", hash)
 			return nil, nil
 		}
-		d.Decoded, d.Bodies = append(d.Decoded, b), append(d.Bodies, b.Raw)
+		d.Decoded = append(d.Decoded, b)
+		d.Bodies = append(d.Bodies, b.Raw)
 	}
 	if c.family.proves != nil {
 		d.Proof = x.Proof
-		for i, cite := range x.Cites {
-			if !slices.Contains(x.Cites[:i], cite) {
-				for _, f := range c.gate.Cited(cite.key()) {
-					d.Facts = append(d.Facts, f.Fact)
-				}
-			}
-		}
-		slices.SortStableFunc(d.Facts, func(a, b wire.Fact) int { return cmp.Compare(a.Author, b.Author) })
+		d.Facts = c.citedFacts(x.Cites)
+		// Check the certificate as a peer will, and leave out what that peer would refuse as padding.
 		var err error
 		if d.Facts, err = c.family.provingFacts(validatorsOf(c.log.Tip()), d); err != nil {
 			c.report.Waiting = fmt.Sprintf("the certificate of its decision (%v)", err)
 			return nil, nil
 		}
 	}
-	if d.Raw = c.family.Format.EncodeDecision(d.Decision); len(d.Raw) > decisions.BytesMax || max(len(d.Facts), len(d.Bodies)) > wire.ListMax {
+	d.Raw = c.family.Format.EncodeDecision(d.Decision)
+	// Such a decision could not be decoded again; see TestDecisionThatCannotBeStoredIsNotMade.
+	if len(d.Raw) > decisions.BytesMax || max(len(d.Facts), len(d.Bodies)) > wire.ListMax {
 		return nil, fmt.Errorf("%w: decision %d has %d bytes, %d facts and %d bodies, limits are %d bytes and %d of each",
 			rule.ErrBroken, d.Height, len(d.Raw), len(d.Facts), len(d.Bodies), decisions.BytesMax, wire.ListMax)
 	}
 	return d, nil
 }
 
-// learn takes a peer's decision if it proves the next height.
+// citedFacts returns the held facts that the rules cite, by author. A repeated citation counts once,
+// since peers refuse a certificate that has a fact twice.
+func (c *decider) citedFacts(cites []Citation) (facts []wire.Fact) {
+	for i, cite := range cites {
+		if slices.Contains(cites[:i], cite) {
+			continue
+		}
+		for _, f := range c.gate.Cited(cite.key()) {
+			facts = append(facts, f.Fact)
+		}
+	}
+	slices.SortStableFunc(facts, func(a, b wire.Fact) int { return cmp.Compare(a.Author, b.Author) })
+	return facts
+}
+
+// learn takes a peer's decision if it proves the next height, and keeps one of a near height for
+// later. A bad decision is the peer's fault, so learn returns an error only if this replica must stop.
 func (c *decider) learn(ctx context.Context, in inbox.Input) error {
-	height, next := c.family.Format.DecisionHeight(in.Raw), c.log.Height()+1
+	height := c.family.Format.DecisionHeight(in.Raw)
+	next := c.log.Height() + 1
+	requested := in.Refusal != nil // by a call of Replica.Learn, which waits for in.Height
+	known := height < next || (height == next && c.decided())
+	tooFarAhead := height > next && height-next > catchUpHeightsMax
+	unprovable := c.family.proves == nil // see countVoucher
 	switch {
 	case height == 0:
 		return c.refuseDecision(ctx, in, fmt.Errorf("%w: no decision in %d bytes", ErrMessage, len(in.Raw)))
-	case in.Refusal != nil && height != in.Height:
+	case requested && height != in.Height:
 		return c.refuseDecision(ctx, in, fmt.Errorf("%w: decision %d instead of %d", ErrRefused, height, in.Height))
-	case height < next, height == next && c.next != nil, height-next > catchUpHeightsMax, c.family.proves == nil:
+	case known || tooFarAhead || unprovable:
 		c.report.Stats.Dropped++
 		return nil
-	case height > next:
+	case height > next: // its validators are not known yet
 		c.early.Hold(gate.Position{View: gate.View{Height: height}}, inbox.Item{Input: in})
 		return nil
 	}
+	return c.learnNext(ctx, in)
+}
+
+// learnNext verifies a peer's decision of the next height, and makes it the next one to apply.
+func (c *decider) learnNext(ctx context.Context, in inbox.Input) error {
 	d, err := c.family.decodeDecision(in.Raw)
 	if err != nil {
 		return c.refuseDecision(ctx, in, err)
@@ -128,19 +153,26 @@ func (c *decider) learn(ctx context.Context, in inbox.Input) error {
 		}
 		return c.refuseDecision(ctx, in, err)
 	}
-	if era := wire.Era(d.Epoch); era > wire.Era(c.log.Tip().Epoch) && c.checkFit(d) != nil { // it proves no fault in this era
-		return c.refuseDecision(ctx, in, p2p.Unproven(fmt.Errorf("%w: decision %d is of era %d, and of another history", ErrRefused, d.Height, era)))
+	// A proved decision that does not fit stops the replica when it is applied. One of a later era may
+	// come from a restored copy of the chain, and proves no fault in this era, so it is only refused.
+	era := wire.Era(d.Epoch)
+	if era > wire.Era(c.log.Tip().Epoch) && c.checkFit(d) != nil {
+		err := fmt.Errorf("%w: decision %d is of era %d, and of another history", ErrRefused, d.Height, era)
+		return c.refuseDecision(ctx, in, p2p.Unproven(err))
 	}
+	// A vote of this member that its store lacks shows a loss of data, after which it could vote twice.
 	for _, f := range d.Facts {
 		if f.Author == c.guard.member && c.guard.forgotten(c.gate, c.family.describeFact(f)) {
 			return c.guard.refuseToVote(ctx, d.Height)
 		}
 	}
-	d.Learned, c.next = true, d
+	d.Learned = true
+	c.next = d
 	c.replan.raise()
 	return nil
 }
 
+// refuseDecision reports a bad decision to the caller of Replica.Learn, or else blames its peer.
 func (c *decider) refuseDecision(ctx context.Context, in inbox.Input, violation error) error {
 	if in.Refusal != nil {
 		c.report.refused(violation)
@@ -155,6 +187,7 @@ func (c *decider) refuseDecision(ctx context.Context, in inbox.Input, violation 
 func (c *decider) countRefused(sender consensus.ID, d *decisions.Decision, cause error) error {
 	tip := c.log.Tip()
 	member, known := tip.Members().Index(sender)
+	// A stranger has no weight, and a decision of another era may be of another history.
 	if !known || wire.Era(d.Epoch) != wire.Era(tip.Epoch) {
 		return nil
 	}
@@ -169,15 +202,19 @@ func (c *decider) countRefused(sender consensus.ID, d *decisions.Decision, cause
 		ErrDiverged, c.log.Height(), c.refused.Any(), tip.Members().Total(), cause)
 }
 
-// yieldsTo reports whether a correct member is among those who disagree, and this replica's side cannot be the larger one.
+// yieldsTo reports whether this replica must take itself for the one that has diverged, if members
+// of this weight disagree with it.
 func (c *decider) yieldsTo(dissent consensus.Weight) bool {
-	return dissent >= c.witness && dissent >= c.log.Tip().Members().Total()-dissent
+	includesCorrectMember := dissent >= c.witness
+	// One correct member is not enough, since it may be the one that has diverged.
+	atLeastHalf := dissent >= c.log.Tip().Members().Total()-dissent
+	return includesCorrectMember && atLeastHalf
 }
 
 // countVoucher accepts a decision without a proof once a correct member must have sent its bodies.
 func (c *decider) countVoucher(member int, raw []byte) {
 	d, err := c.family.decodeDecision(raw)
-	if err != nil || d.Height != c.log.Height()+1 || !c.family.continues(d.Epoch, c.log.Tip().Epoch) || len(d.Facts)+len(d.Proof) > 0 {
+	if err != nil || !c.isBareNext(d) {
 		c.report.Stats.Refused++
 		return
 	}
@@ -187,9 +224,17 @@ func (c *decider) countVoucher(member int, raw []byte) {
 	hash := chain.HashOf(raw)
 	c.vouchers.Add(member, hash)
 	if c.vouchers.For(hash) >= c.witness {
-		d.Learned, c.next = true, d
+		d.Learned = true
+		c.next = d
 		c.replan.raise()
 	}
+}
+
+// isBareNext reports whether d is for the next height and its epoch, and has neither facts nor a
+// proof. The protocol could verify neither.
+func (c *decider) isBareNext(d *decisions.Decision) bool {
+	isNext := d.Height == c.log.Height()+1 && c.family.continues(d.Epoch, c.log.Tip().Epoch)
+	return isNext && len(d.Facts) == 0 && len(d.Proof) == 0
 }
 
 // force decides a body without a vote, unless its height is decided.
@@ -222,16 +267,20 @@ func (c *decider) checkFit(d *decisions.Decision) error {
 		if b.Malformed != nil || b.Height != height || b.Parent != parent {
 			return fmt.Errorf("%w: decision %d does not extend what was decided here", ErrForked, d.Height)
 		}
-		if b.Void {
-			return fmt.Errorf("%w: EndsEpoch was true for height %d, and Apply did not change the members", ErrDiverged, c.log.Height())
+		if b.Void { // a placeholder follows the end of an epoch, so this table should have ended
+			return fmt.Errorf("%w: EndsEpoch was true for height %d, and Apply did not change the members",
+				ErrDiverged, c.log.Height())
 		}
 		if state, known := c.log.Digests().For(b); known && state != b.State {
-			return fmt.Errorf("%w: its state after height %d is %v, the quorum's is %v", ErrDiverged, b.Height-uint64(b.StateLag), state, b.State)
+			return fmt.Errorf("%w: its state after height %d is %v, the quorum's is %v",
+				ErrDiverged, b.Height-uint64(b.StateLag), state, b.State)
 		}
 	}
-	dissent, total := c.family.shape.dissent(c.gate.Proposals(), c.bodies, c.log), c.log.Tip().Members().Total()
+	// No quorum vouches for the state in the body of a DAG, so there the builders' weight is counted.
+	dissent := c.family.shape.dissent(c.gate.Proposals(), c.bodies, c.log)
 	if c.yieldsTo(dissent) {
-		return fmt.Errorf("%w: by height %d, its state differs from that of a weight of %d out of %d", ErrDiverged, c.log.Height(), dissent, total)
+		return fmt.Errorf("%w: by height %d, its state differs from that of a weight of %d out of %d",
+			ErrDiverged, c.log.Height(), dissent, c.log.Tip().Members().Total())
 	}
 	return nil
 }

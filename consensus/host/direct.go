@@ -29,15 +29,19 @@ func directHeader(tag byte, number uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{tag}, number)
 }
 
+// decodeDirect returns an error for a message that is malformed, too long, or of a kind that the
+// protocol does not use.
 func (d *factDriver) decodeDirect(raw []byte) (m inbox.Message, err error) {
 	if len(raw) < inbox.MessageHeadBytes {
 		return m, fmt.Errorf("%w: direct message of %d bytes, the least is %d", ErrMessage, len(raw), inbox.MessageHeadBytes)
 	}
 	m = inbox.Message{Tag: raw[0], Number: binary.BigEndian.Uint64(raw[1:]), Raw: raw[inbox.MessageHeadBytes:]}
 	limit := d.config.Limits.FactBytes
-	if m.Tag == directVouch || m.Tag == directRequest {
+	if m.Tag == directVouch || m.Tag == directRequest { // these carry payloads
 		limit = inbox.MessageHeadBytes + decisions.BytesMax
 	}
+	// Members ask and vouch only where decisions have no proof.
+	catchesUp := (m.Tag == directAsk || m.Tag == directVouch) && d.family.proves == nil
 	switch {
 	case len(raw) > limit:
 		return m, fmt.Errorf("%w: direct message of %d bytes, limit is %d", ErrRefused, len(raw), limit)
@@ -46,7 +50,8 @@ func (d *factDriver) decodeDirect(raw []byte) (m inbox.Message, err error) {
 			return m, wire.Malformed(err)
 		}
 	case m.Tag == directRequest && d.traits.TimesRequests:
-	case m.Tag != directAsk && m.Tag != directVouch || d.family.proves != nil:
+	case catchesUp:
+	default:
 		return m, fmt.Errorf("%w: %s has no direct message of kind %d", ErrMessage, d.name, m.Tag)
 	}
 	return m, nil
@@ -86,38 +91,60 @@ func (s *messenger) takeLetters() (letters []letter) {
 	return letters
 }
 
+// receive passes a peer's direct messages to the components that they are for. It drops the others
+// without blame, since the sender may be in another epoch, with other members.
 func (s *messenger) receive(ctx context.Context, in inbox.Input) {
-	from, member := s.log.Tip().Members().Index(consensus.ID(in.Peer))
+	from, isMember := s.log.Tip().Members().Index(consensus.ID(in.Peer))
 	answered := false
 	for _, m := range in.Messages {
 		switch {
-		case member && m.Tag == directRules && m.Number == s.epoch.signed():
+		case !isMember:
+			s.report.Stats.Dropped++
+		case m.Tag == directRules && m.Number == s.epoch.signed():
 			s.rules.postFrom(rule.Peer(from), m.Decoded)
-		case member && m.Tag == directRules && m.Number == s.epoch.signed()+1: // the sender has applied a change first
-			s.early.Hold(gate.Position{Epoch: m.Number}, inbox.Item{Input: inbox.Input{Kind: inbox.Direct, Peer: in.Peer, Messages: []inbox.Message{m}}})
-		case member && m.Tag == directAsk && !answered:
+		case m.Tag == directRules && m.Number == s.epoch.signed()+1:
+			// The sender has applied a change of members first. Keep the message for the next table.
+			alone := inbox.Input{Kind: inbox.Direct, Peer: in.Peer, Messages: []inbox.Message{m}}
+			s.early.Hold(gate.Position{Epoch: m.Number}, inbox.Item{Input: alone})
+		case m.Tag == directAsk && !answered:
+			// An input may hold many questions, and gets at most one decision in return.
 			answered = true
 			if raw, err := s.decision(ctx, m.Number); err == nil { // a failed store ends Run by itself
 				s.mail(rule.Peer(from), append(directHeader(directVouch, m.Number), raw...))
 			}
-		case member && m.Tag == directVouch && m.Number == s.log.Height()+1 && !s.decider.decided():
+		case m.Tag == directVouch && s.awaitsDecision(m.Number):
 			s.decider.countVoucher(from, m.Raw)
-		case member && m.Tag == directRequest && s.requests != nil && len(m.Raw) <= s.config.Limits.BodyBytes:
+		case m.Tag == directRequest && s.takesRequest(m.Raw):
 			s.requests.receive(ctx, consensus.ID(in.Peer), m.Raw)
-		default: // the sender may be in another epoch
+		default:
 			s.report.Stats.Dropped++
 		}
 	}
 }
 
+// awaitsDecision reports whether a height is the next one and still undecided. Once its decision
+// is known, it must not change until it is applied.
+func (s *messenger) awaitsDecision(height uint64) bool {
+	return height == s.log.Height()+1 && !s.decider.decided()
+}
+
+// takesRequest reports whether this replica times requests, and a body could hold this one.
+func (s *messenger) takesRequest(raw []byte) bool {
+	return s.requests != nil && len(raw) <= s.config.Limits.BodyBytes
+}
+
+// send takes a direct message of the rules. A replica that does not vote runs the rules too, but
+// sends nothing to others. A message that peers would refuse is an ErrConfig.
 func (s *messenger) send(m rule.Message) error {
 	if s.family.direct == nil {
-		return fmt.Errorf("%w: %s sent a %T, which is in neither Family.Facts nor Family.Direct", ErrConfig, s.family.name, m.Body)
+		return fmt.Errorf("%w: %s sent a %T, which is in neither Family.Facts nor Family.Direct",
+			ErrConfig, s.family.name, m.Body)
 	}
 	raw := s.family.direct.Append(directHeader(directRules, s.epoch.signed()), m.Body)
 	switch e := s.epoch; {
 	case len(raw) > s.config.Limits.FactBytes:
-		return fmt.Errorf("%w: a %T has %d bytes, Limits.FactBytes is %d", ErrConfig, m.Body, len(raw), s.config.Limits.FactBytes)
+		return fmt.Errorf("%w: a %T has %d bytes, Limits.FactBytes is %d",
+			ErrConfig, m.Body, len(raw), s.config.Limits.FactBytes)
 	case m.To == e.Self:
 		s.rules.postFrom(e.Self, m.Body)
 	case e.Voting():
@@ -139,6 +166,7 @@ type letter struct {
 	raw []byte
 }
 
+// mail queues a letter for one member or for all. It skips this replica, and a number that no member has.
 func (s *messenger) mail(to rule.Peer, raw []byte) {
 	members := s.log.Tip().Members()
 	first, end := 0, members.Len()
