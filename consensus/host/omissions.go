@@ -79,9 +79,11 @@ func (o *omissions) sent(message any, applied uint64) {
 	}
 }
 
+// checkParent notes a request on an undecided parent, unless the traits allow one.
 func (o *omissions) checkParent(height uint64, parent chain.Hash, applied uint64) {
 	undecided := parent != chain.Hash{} && height > max(applied, o.decided)+1
-	o.note(undecided && !o.traits.Speculates && !o.traits.Merges, "Traits.Speculates, which a body on an undecided parent needs")
+	allowed := o.traits.Speculates || o.traits.Merges // with Merges, the position is ignored
+	o.note(undecided && !allowed, "Traits.Speculates, which a body on an undecided parent needs")
 }
 
 // applied notes a decision in the log. It is learned unless the rules have made it since they were opened.
@@ -91,20 +93,27 @@ func (o *omissions) applied(learned bool) {
 	o.note(!o.takes.learned && learned && o.traits.Speculates, "a rule that takes host.Learned")
 }
 
-// missing returns what the replica waits for, or "".
+// missing returns what the replica waits for, or "". Unless a message has shown an omission, it
+// guesses from the first step towards a decision that the rules have never taken.
 func (o *omissions) missing() string {
 	switch {
-	case o.found != "" || o.decided > 0 || o.traits.Ticks: // slots pass without any quorum
+	case o.found != "":
 		return o.found
+	case o.decided > 0: // the rules have all that a decision takes
+		return ""
+	case o.traits.Ticks: // slots pass without any quorum, so their number shows nothing
+		return ""
 	case !o.entered && !o.takes.applied:
 		return "a rule that takes host.Applied and sends host.Entered"
 	case !o.entered:
 		return "the rules to send host.Entered"
-	case o.rounds < silentRounds || o.traits.Gadget:
+	case o.rounds < silentRounds: // correct rules lose a few rounds too
 		return ""
-	case !o.built && o.led > 1:
+	case o.traits.Gadget: // it builds nothing
+		return ""
+	case !o.built && o.led > 1: // a member that has not led had no reason to build
 		return "the rules to send host.Build"
-	case o.built && !o.validated && o.takes.validated:
+	case o.built && !o.validated && o.takes.validated: // the table expects an answer, and never asks
 		return "the rules to send host.Validate"
 	case o.built && o.rounds >= 4*silentRounds: // a round may end with fewer votes than a decision needs
 		return "a quorum that can decide, or for the rules to send host.Decide"

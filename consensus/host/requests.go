@@ -69,9 +69,16 @@ func (t *RequestTimeouts) validate(pace consensus.Pacemaker) error {
 		return fmt.Errorf("%w: Requests is %+v, each timeout must be from 0 to %v", ErrConfig, *t, requestTimeoutMax)
 	}
 	round := min(pacing.Interval(pace, 0), requestTimeoutMax/4)
-	t.Forward, t.Complain = max(cmp.Or(t.Forward, round/4), time.Millisecond), cmp.Or(t.Complain, 4*round)
+	t.Forward = max(cmp.Or(t.Forward, round/4), time.Millisecond)
+	t.Complain = cmp.Or(t.Complain, 4*round)
 	t.Drop = cmp.Or(t.Drop, min(15*t.Complain, requestTimeoutMax))
 	return nil
+}
+
+// extendedBy returns the timeouts for a first round whose own timeout has grown by extra. The
+// multiples are those of the defaults.
+func (t *RequestTimeouts) extendedBy(extra time.Duration) RequestTimeouts {
+	return RequestTimeouts{Forward: t.Forward + extra/4, Complain: t.Complain + 4*extra, Drop: t.Drop + 60*extra}
 }
 
 // requestTimer is the task that times a RequestPool. A nil one reports nothing as overdue.
@@ -134,6 +141,7 @@ func (t *requestTimer) receive(ctx context.Context, from consensus.ID, raw []byt
 	})
 }
 
+// run passes forwarded requests to the pool, and checks the timeouts whenever that is due.
 func (t *requestTimer) run(ctx context.Context) error {
 	for checkAt := env.Now(ctx); ctx.Err() == nil; {
 		due := false
@@ -151,11 +159,13 @@ func (t *requestTimer) run(ctx context.Context) error {
 			return received
 		})
 		for i := 0; i < len(received) && err == nil; i++ {
-			err = t.pool.AddRequest(ctx, received[i].to, received[i].raw)
+			sender := received[i].to // the outboxes of forwarded are by sender
+			err = t.pool.AddRequest(ctx, sender, received[i].raw)
 		}
 		now := env.Now(ctx)
 		if err == nil && due {
-			checkAt, err = now.Add(min(t.config.Requests.Forward, checkPauseMax)), t.check(ctx, now)
+			checkAt = now.Add(min(t.config.Requests.Forward, checkPauseMax))
+			err = t.check(ctx, now)
 		}
 		if err != nil {
 			return err
@@ -179,8 +189,10 @@ type leadership struct {
 	restarted bool
 }
 
+// takeLeadership returns the current leadership, and clears the mark of a restart.
 func (t *requestTimer) takeLeadership(tx *stm.Tx) leadership {
 	l := leadership{members: t.members.Get(tx), height: t.height(tx), restarted: t.restarted.Get(tx)}
+	// With Traits.TimesRequests, a round above 0 is a leader change.
 	if s := t.progress.Get(tx); s.Voting && s.Round == 0 && s.Leader >= 0 {
 		l.leader = l.members.At(s.Leader).ID
 	}
@@ -188,61 +200,103 @@ func (t *requestTimer) takeLeadership(tx *stm.Tx) leadership {
 	return l
 }
 
-// check acts on the timeouts that have passed.
+// check acts on the timeouts that have passed. It forgets the requests that are no longer pending.
 func (t *requestTimer) check(ctx context.Context, now time.Time) error {
 	l, err := stm.Query(ctx, t.takeLeadership)
 	t.checkedHeight = l.height
-	if l.restarted {
+	if l.restarted { // a new leader gets the full time
 		t.timed, t.urgentAt = nil, time.Time{}
 	}
-	if err != nil || l.leader == "" { // the timers outlast the moment between two epochs
+	// Without a leader there is nobody to blame. The timers are kept, since there is also none
+	// between two epochs; see TestRequestTimersOutlastAnEpoch.
+	if err != nil || l.leader == "" {
 		return err
 	}
 	pending, err := t.pool.PendingRequests(ctx, timedRequestsMax)
 	if err != nil {
 		return err
 	}
-	var letters []letter
-	timed, limits, overdue := make(map[chain.Hash]timedRequest, len(pending)), t.config.Requests, false
-	extra := t.delays.extension()
-	limits.Forward, limits.Complain, limits.Drop = limits.Forward+extra/4, limits.Complain+4*extra, limits.Drop+60*extra
+
+	c := requestCheck{leadership: l, now: now, limits: t.config.Requests.extendedBy(t.delays.extension())}
+	timed := make(map[chain.Hash]timedRequest, len(pending))
 	t.urgentAt = time.Time{}
 	for _, request := range pending {
 		r := cmp.Or(t.timed[request.ID], timedRequest{since: now, height: l.height})
-		if at := r.since.Add(urgentTime); request.Urgent && !r.dropped && (t.urgentAt.IsZero() || at.Before(t.urgentAt)) {
-			t.urgentAt = at
+		if request.Urgent && !r.dropped {
+			t.noteUrgent(r.since.Add(urgentTime))
 		}
-		passedOver := request.Urgent && l.height > r.height
-		censored := passedOver && r.sentTo == l.leader && l.height >= r.height+urgentHeights && now.Sub(r.since) >= urgentTime
-		transfer := time.Duration(len(request.Raw)/bytesPerComplain) * limits.Complain
-		switch late := now.Sub(r.since) - transfer - limits.Forward; {
-		case r.dropped:
-		case late >= limits.Complain+limits.Drop:
-			r.dropped = true
-			if err := t.pool.DropRequest(ctx, request.ID); err != nil {
-				return err
-			}
-		case late >= limits.Complain || censored: // a complaint succeeds only if others time the request too
-			overdue = true
-			if now.Sub(r.broadcastAt) >= limits.Complain+transfer {
-				r.broadcastAt, letters = now, t.forward(letters, request, l.members.Members()...)
-			}
-		case (late >= 0 || passedOver) && r.sentTo != l.leader:
-			r.height = l.height
-			r.sentTo, letters = l.leader, t.forward(letters, request, consensus.Member{ID: l.leader})
+		if err := t.checkRequest(ctx, &c, request, &r); err != nil {
+			return err
 		}
 		timed[request.ID] = r
 	}
 	t.timed = timed
+
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		t.outboxes.put(tx, letters, t.config.Limits.QueueBytes)
-		if t.overdue.Get(tx) != overdue && !t.restarted.Get(tx) {
-			t.overdue.Set(tx, overdue)
+		t.outboxes.put(tx, c.letters, t.config.Limits.QueueBytes)
+		// If the leader has changed during this check, the result is about the previous one.
+		if t.overdue.Get(tx) != c.overdue && !t.restarted.Get(tx) {
+			t.overdue.Set(tx, c.overdue)
 		}
 		return nil
 	})
 }
 
+// noteUrgent lowers urgentAt to the time at which another urgent request is old enough.
+func (t *requestTimer) noteUrgent(at time.Time) {
+	if t.urgentAt.IsZero() || at.Before(t.urgentAt) {
+		t.urgentAt = at
+	}
+}
+
+// requestCheck is one pass over the pending requests.
+type requestCheck struct {
+	leadership
+	now    time.Time
+	limits RequestTimeouts
+
+	// Its results.
+	letters []letter
+	overdue bool
+}
+
+// checkRequest drops a request, complains about it or forwards it to the leader, depending on how
+// long it has waited. It updates r and the results in c.
+func (t *requestTimer) checkRequest(ctx context.Context, c *requestCheck, request Request, r *timedRequest) error {
+	waited := c.now.Sub(r.since)
+	transferTime := time.Duration(len(request.Raw)/bytesPerComplain) * c.limits.Complain
+	pastForward := waited - transferTime - c.limits.Forward // negative until that timeout expires
+
+	// An urgent request may go stale before the timeouts pass, so it is also timed in decisions. The
+	// leader is blamed only if it was sent the request, has had enough heights since then,
+	// and the request is old enough. See TestUrgentRequestIsOverdueAfterBothHeightsAndTime.
+	leaderHasIt := r.sentTo == c.leader
+	passedOver := request.Urgent && c.height > r.height
+	censored := passedOver && leaderHasIt && c.height >= r.height+urgentHeights && waited >= urgentTime
+
+	switch {
+	case r.dropped: // the pool has kept it; see RequestPool.DropRequest
+	case pastForward >= c.limits.Complain+c.limits.Drop:
+		r.dropped = true
+		return t.pool.DropRequest(ctx, request.ID)
+	case pastForward >= c.limits.Complain || censored:
+		c.overdue = true
+		// A complaint succeeds only if the others time the request too. It is sent again only once the
+		// last copy has had time to arrive.
+		if c.now.Sub(r.broadcastAt) >= c.limits.Complain+transferTime {
+			r.broadcastAt = c.now
+			c.letters = t.forward(c.letters, request, c.members.Members()...)
+		}
+	case (pastForward >= 0 || passedOver) && !leaderHasIt:
+		r.height = c.height
+		r.sentTo = c.leader
+		c.letters = t.forward(c.letters, request, consensus.Member{ID: c.leader})
+	}
+	return nil
+}
+
+// forward appends a letter with the request for each of the other members in to. It leaves out a
+// request that no body could hold, since they would drop it.
 func (t *requestTimer) forward(letters []letter, r Request, to ...consensus.Member) []letter {
 	raw := append(directHeader(directRequest, 0), r.Raw...)
 	for _, m := range to {
