@@ -65,7 +65,10 @@ func (a *attendance) epochOf(f *gate.Fact, current *Epoch) *Epoch {
 		if f.View.Round > e.Entered.Round+e.Window { // Admission.Check may take a step for each round
 			return false
 		}
-		return f.View.Height == e.Applied+1 || f.View.Height == 0 && f.View.Round+e.Window >= e.Entered.Round
+		if f.View.Height == 0 {
+			return f.View.Round+e.Window >= e.Entered.Round
+		}
+		return f.View.Height == e.Applied+1
 	}
 	if due(current) {
 		return current

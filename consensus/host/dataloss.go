@@ -106,8 +106,15 @@ func (v *voteGuard) mayVote() bool { return v.member >= 0 && v.log.Height()+1 >=
 // forgotten reports whether f is in this member's name, unknown, and at a position where it may still
 // vote. A fact is durable before it is signed, so an intact store knows them all.
 func (v *voteGuard) forgotten(g *gate.Gate, f *gate.Fact) bool {
-	return f.Author == v.member && f.Epoch == v.log.Tip().Epoch && max(f.View.Height, v.log.Height()+1) >= v.voteFrom &&
-		!g.Outdated(f) && g.Find(f) == nil && !v.unsigned.has(f)
+	if f.Author != v.member || f.Epoch != v.log.Tip().Epoch { // a member's number holds for one epoch
+		return false
+	}
+	// Below voteFrom the member abstains, so it cannot contradict what it has lost.
+	if max(f.View.Height, v.log.Height()+1) < v.voteFrom {
+		return false
+	}
+	// The gate forgets outdated facts, and does not have those yet that wait for the signer.
+	return !g.Outdated(f) && g.Find(f) == nil && !v.unsigned.has(f)
 }
 
 // ForgetUndecided deletes a Family's votes, locks and received facts from a store, and returns the

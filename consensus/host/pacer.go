@@ -31,7 +31,11 @@ func newPacer(c *Config, e Epoch, clocked bool, rules *rulesQueue) *pacer {
 
 // enter takes a report of the rules, and returns the previous one.
 func (p *pacer) enter(e Entered, now time.Time) (was Entered) {
-	was, p.entered, p.idle, p.emptyAt = p.entered, e, e.Idle, now.Add(p.config.Empty)
+	was = p.entered
+	p.entered = e
+	p.idle = e.Idle
+	p.emptyAt = now.Add(p.config.Empty)
+	// See outputMark. Rules with heights wait for Applied, so they cannot run ahead.
 	mayOutrunDisk := p.alone && e.Height == 0 && p.config.Work != nil && p.config.Empty != 0
 	if e.Idle && p.mark == markUnsent && mayOutrunDisk {
 		p.mark = markAwaited
@@ -43,9 +47,15 @@ func (p *pacer) enter(e Entered, now time.Time) (was Entered) {
 // applied ends the idleness of a height that has been decided.
 func (p *pacer) applied() { p.idle = p.idle && p.entered.Height == 0 }
 
+// workDue reports whether the idle rules are to get Work now.
 func (p *pacer) workDue(tx *stm.Tx) bool {
+	if !p.idle || p.mark == markAwaited {
+		return false
+	}
 	c := p.config
-	return p.idle && p.mark != markAwaited && (c.Work == nil || c.Empty == 0 || c.Work(tx) || c.Empty > 0 && env.Reached(tx, p.emptyAt))
+	neverWaits := c.Work == nil || c.Empty == 0
+	// With a negative Config.Empty, no empty body is ever due.
+	return neverWaits || c.Work(tx) || (c.Empty > 0 && env.Reached(tx, p.emptyAt))
 }
 
 func (p *pacer) sendWork() {

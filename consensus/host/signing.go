@@ -111,9 +111,13 @@ func (q *signingQueue) complete(signatures [][]byte) (signed []unsignedFact) {
 	var rest []unsignedFact
 	behind := len(q.waiting)-q.asked > signingBatchMax
 	for i, u := range q.waiting {
-		if i < q.asked && signatures[i] != nil {
-			u.fact.Signature, signed = signatures[i], append(signed, u)
-		} else if i >= q.asked && !behind || !q.gate.Outdated(u.fact) {
+		asked := i < q.asked
+		switch {
+		case asked && signatures[i] != nil:
+			u.fact.Signature = signatures[i]
+			signed = append(signed, u)
+		case (asked || behind) && q.gate.Outdated(u.fact): // it is given up
+		default:
 			rest = append(rest, u)
 		}
 	}

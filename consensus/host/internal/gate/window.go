@@ -41,8 +41,9 @@ func (w *Window) TakeMoved() (moved bool) {
 	return moved
 }
 
+// past reports whether a view's height is applied, or the view is below its pool's floor.
 func (w *Window) past(v poolView) bool {
-	return v.Height != 0 && v.Height <= w.applied || v.Compare(w.floors[v.pool]) < 0
+	return (v.Height != 0 && v.Height <= w.applied) || v.Compare(w.floors[v.pool]) < 0
 }
 
 // Outdated reports whether the rules have no more use for a fact.
@@ -55,7 +56,7 @@ func (w *Window) Outdated(f *Fact) bool {
 
 // Ahead reports whether a position is in a later height or epoch, whose members are not known yet.
 func (w *Window) Ahead(at Position) bool {
-	return at.Height > w.applied+1 || at.Height == 0 && at.Epoch > w.epoch
+	return at.Height > w.applied+1 || (at.Height == 0 && at.Epoch > w.epoch)
 }
 
 // Beyond reports whether a view is too many rounds ahead.
@@ -66,7 +67,7 @@ func (w *Window) Beyond(v View) bool {
 
 // Due reports whether input that was early can be judged now.
 func (w *Window) Due(at Position) bool {
-	over := at.Epoch != w.epoch || at.Height != 0 && at.Height <= w.applied
+	over := at.Epoch != w.epoch || (at.Height != 0 && at.Height <= w.applied)
 	return !w.Ahead(at) && (over || !w.Beyond(at.View))
 }
 

@@ -47,7 +47,9 @@ func (e *Early) Hold(at gate.Position, item Item) bool {
 	size, used := max(item.size(), earlyBytesMin), e.peerBytes[item.Peer]
 	shared := (e.bytes+size)/earlySharedBudgets < e.peerBytesMax
 	reserved := (used+size)/earlySharedBudgets < e.peerBytesMax/e.peersMax
-	if size > e.peerBytesMax-used || !shared && !reserved || used == 0 && len(e.peerBytes) >= e.peersMax {
+	overPeerBudget := size > e.peerBytesMax-used
+	tooManyPeers := used == 0 && len(e.peerBytes) >= e.peersMax
+	if overPeerBudget || (!shared && !reserved) || tooManyPeers {
 		e.overflowed = true
 		return false
 	}
