@@ -33,7 +33,7 @@ type barrierQueue struct {
 // wait makes one attempt to wait until the machine has all that was acknowledged before the call.
 func (q *barrierQueue) wait(ctx context.Context, within time.Duration) error {
 	fresh := &sharedBarrier{stm.NewVar(within), stm.NewVar[*barrierResult](nil)}
-	b := peek(ctx, func(tx *stm.Tx) *sharedBarrier {
+	b := transact(ctx, func(tx *stm.Tx) *sharedBarrier {
 		b := q.next.Get(tx)
 		if b == nil {
 			q.next.Set(tx, fresh)

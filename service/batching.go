@@ -59,7 +59,7 @@ func (s *sender) submit(ctx context.Context, command []byte) ([]byte, error) {
 		outcome.callers.leave(ctx)
 		return outcome.result, outcome.err
 	}
-	sent := peek(ctx, func(tx *stm.Tx) bool {
+	sent := transact(ctx, func(tx *stm.Tx) bool {
 		_, queued := s.queue.Get(tx).Get(place)
 		if p.outcome.Get(tx) == nil {
 			p.outcome.Set(tx, new(proposalOutcome))
@@ -107,7 +107,7 @@ func (s *sender) runSession(ctx context.Context) error {
 		}
 		switch err := s.refreshClock(ctx, s.hasQueued); {
 		case err == nil:
-			s.send(ctx, &batch, peek(ctx, func(tx *stm.Tx) []*proposal { return s.shedLate(tx, s.take(tx)) }))
+			s.send(ctx, &batch, transact(ctx, func(tx *stm.Tx) []*proposal { return s.shedLate(tx, s.take(tx)) }))
 		case ctx.Err() == nil && !errors.Is(err, ErrUnavailable):
 			update(ctx, func(tx *stm.Tx) { failProposals(tx, s.take(tx), err) })
 		}
@@ -169,7 +169,7 @@ func (s *sender) send(ctx context.Context, batch *session.Batch, proposals []*pr
 			proposals = proposals[len(results):]
 		case overloaded && !errors.Is(err, ErrUncertain):
 			s.refused.Store(ctx, refusedBatch{each: f.each, at: env.Now(ctx)})
-			proposals = peek(ctx, func(tx *stm.Tx) []*proposal { return s.shed(tx, proposals, f) })
+			proposals = transact(ctx, func(tx *stm.Tx) []*proposal { return s.shed(tx, proposals, f) })
 		case errors.Is(err, ErrTooLarge) && !errors.Is(err, ErrUncertain) && len(proposals) > 1: // only one may be at fault
 			s.send(ctx, batch, proposals[:len(proposals)/2])
 			proposals = proposals[len(proposals)/2:]

@@ -37,7 +37,7 @@ func (s *sender) answer(ctx context.Context, proposals []*proposal, results [][]
 	for i, result := range results {
 		outcomes[i] = proposalOutcome{result: result, callers: callers}
 	}
-	waiting := peek(ctx, func(tx *stm.Tx) (waiting int32) {
+	waiting := transact(ctx, func(tx *stm.Tx) (waiting int32) {
 		for i, p := range proposals {
 			if p.outcome.Get(tx) == nil {
 				p.outcome.Set(tx, &outcomes[i])

@@ -22,7 +22,7 @@ func (a *blockApp) membersTag(ctx context.Context) []byte {
 
 func (a *blockApp) PendingRequests(ctx context.Context, count int) (requests []host.Request, _ error) {
 	tag := a.membersTag(ctx)
-	items := peek(ctx, func(tx *stm.Tx) []*item {
+	items := transact(ctx, func(tx *stm.Tx) []*item {
 		a.pending.expire(tx)
 		items, _ := a.pending.gather(tx, 0, payloadBytesMax, func(*item) bool { return true })
 		return items

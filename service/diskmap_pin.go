@@ -27,7 +27,7 @@ type diskPin struct {
 
 // pin must not be followed by RestoreSnapshot until the result is released.
 func (m *DiskMap) pin(ctx context.Context) *diskPin {
-	return peek(ctx, func(tx *stm.Tx) *diskPin {
+	return transact(ctx, func(tx *stm.Tx) *diskPin {
 		s, pins, number := m.state.Get(tx), m.pins.Get(tx), uint64(0)
 		s.version = nil
 		if len(pins) > 0 {

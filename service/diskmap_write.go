@@ -21,7 +21,7 @@ const (
 
 // Commit implements [Durable].
 func (m *DiskMap) Commit(ctx context.Context, records []store.Op) error {
-	full := peek(ctx, func(tx *stm.Tx) bool {
+	full := transact(ctx, func(tx *stm.Tx) bool {
 		s := m.state.Get(tx)
 		committed := s.committed.Edit()
 		add := func(key string, value []byte) {

@@ -186,7 +186,7 @@ func (s *server) acceptIntroduction(ctx context.Context, peer ID, raw []byte) er
 		s.vouchers.accept(ctx, peer, raw)
 		return nil
 	}
-	return peek(ctx, func(tx *stm.Tx) error {
+	return transact(ctx, func(tx *stm.Tx) error {
 		v := s.view
 		if !v.joined(tx) || v.standing(tx) != nil || notice.Origin == v.origin(tx) || slices.Contains(v.voters(tx), peer) {
 			return nil

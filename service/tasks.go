@@ -11,13 +11,16 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// peek runs a transaction that never waits, and therefore cannot fail.
-func peek[T any](ctx context.Context, query func(*stm.Tx) T) T {
-	v, _ := stm.Query(ctx, query)
+// transact runs a transaction that never waits, and therefore cannot fail. It returns the result of f.
+func transact[T any](ctx context.Context, f func(*stm.Tx) T) T {
+	v, _ := stm.Query(ctx, f)
 	return v
 }
 
-// update is peek without a result.
+// peek is transact for a query that only reads.
+func peek[T any](ctx context.Context, query func(*stm.Tx) T) T { return transact(ctx, query) }
+
+// update is transact without a result.
 func update(ctx context.Context, f func(*stm.Tx)) {
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { f(tx); return nil })
 }

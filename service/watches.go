@@ -51,7 +51,7 @@ func (b *watchBundler) attempt(ctx context.Context, request wire.Request) (wire.
 	if !isWatch(request) {
 		return b.endpoint.attempt(ctx, request)
 	}
-	if peek(ctx, func(tx *stm.Tx) bool { return b.singles.TryAcquire(tx, 1) }) {
+	if transact(ctx, func(tx *stm.Tx) bool { return b.singles.TryAcquire(tx, 1) }) {
 		defer update(ctx, func(tx *stm.Tx) { b.singles.Release(tx, 1) })
 		return b.endpoint.attempt(ctx, request)
 	}
@@ -69,7 +69,7 @@ func (b *watchBundler) wait(ctx context.Context, request wire.Request) error {
 	w := &bundledWatch{request, stm.NewVar[*watchOutcome](nil)}
 	update(ctx, func(tx *stm.Tx) { b.queue.Set(tx, b.queue.Get(tx).Append(w)) })
 	_ = await(ctx, func(tx *stm.Tx) bool { return w.outcome.Get(tx) != nil || b.stopped.Get(tx) }) // the sender checks ctx
-	return peek(ctx, func(tx *stm.Tx) error {
+	return transact(ctx, func(tx *stm.Tx) error {
 		if w.outcome.Get(tx) == nil {
 			w.outcome.Set(tx, &watchOutcome{ErrUnavailable})
 		}
@@ -104,7 +104,7 @@ func (b *watchBundler) run(ctx context.Context) error {
 
 // take empties the queue, and returns the watches whose callers still wait.
 func (b *watchBundler) take(ctx context.Context) (watches []*bundledWatch) {
-	queue := peek(ctx, func(tx *stm.Tx) persist.Seq[*bundledWatch] {
+	queue := transact(ctx, func(tx *stm.Tx) persist.Seq[*bundledWatch] {
 		queue := b.queue.Get(tx)
 		b.queue.Set(tx, persist.Seq[*bundledWatch]{})
 		return queue
