@@ -105,7 +105,7 @@ func TestFaultyMemberCannotStopTheOthers(t *testing.T) {
 		forged := lie
 		forged.author = members[1].id
 		for _, statements := range [][]statement{{lie}, {lie, lie}, {lie, forged}, {lie, members[1].group.(*group).announcer.announce(w.ctx).statement}} {
-			w.NoError(second(faulty.blocks().submitter.decide(w.ctx, barrierItem, evidence{atVersion(9), statements}.encode())))
+			w.NoError(second(faulty.blocks().submitter.decide(w.ctx, barrierItem, attestation{atVersion(9), statements}.encode())))
 		}
 		outcome, err := faulty.blocks().submitter.decide(w.ctx, batchItem, session.Batch{Admitted: true, Commands: [][]byte{{0xff}}}.Encode())
 		w.NoError(err)

@@ -37,13 +37,13 @@ type blockOrderer struct {
 	admission *admission
 
 	// These are its parts. Each holds only those that are listed before it.
-	pending   *itemPool
-	roster    *blockRoster
-	submitter *submitter
-	evidence  *evidenceKeeper
-	approver  *approver
-	seeder    *seeder
-	app       *blockApp
+	pending      *itemPool
+	roster       *blockRoster
+	submitter    *submitter
+	attestations *attestationKeeper
+	approver     *approver
+	seeder       *seeder
+	app          *blockApp
 
 	replica *host.Replica // made once the genesis is known
 }
@@ -156,7 +156,7 @@ func (o *blockOrderer) order(ctx context.Context, request wire.Request) (respons
 	case wire.Forecast:
 		err = o.throttle.answer(ctx, request)
 	case wire.Barrier:
-		_, err = o.submitter.decide(ctx, barrierItem, o.evidence.barrierBody(ctx))
+		_, err = o.submitter.decide(ctx, barrierItem, o.attestations.barrierBody(ctx))
 	case wire.Change:
 		err = o.approver.change(ctx, request)
 	case wire.Offer:

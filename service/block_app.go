@@ -23,15 +23,15 @@ import (
 // host.Merger and host.Snapshotter. Nothing is executed before it is decided.
 type blockApp struct {
 	*settings
-	applier   *applier
-	build     *localBuild
-	identity  *identityStore
-	admission *admission
-	pending   *itemPool
-	roster    *blockRoster
-	submitter *submitter
-	evidence  *evidenceKeeper
-	seeder    *seeder
+	applier      *applier
+	build        *localBuild
+	identity     *identityStore
+	admission    *admission
+	pending      *itemPool
+	roster       *blockRoster
+	submitter    *submitter
+	attestations *attestationKeeper
+	seeder       *seeder
 
 	flights   inflight.Tracker // belongs to the host's application task
 	backingUp *gate.Semaphore  // held during a backup, and while a snapshot is restored
@@ -124,7 +124,7 @@ func (a *blockApp) applyPayload(ctx context.Context, d consensus.Decided) error 
 		case batchItem:
 			results[n], err = a.applyBatch(ctx, raw[itemHeadBytes:])
 		case barrierItem:
-			results[n], err = a.evidence.applyEvidence(ctx, d.Height, members.Members, raw[itemHeadBytes:])
+			results[n], err = a.attestations.applyAttestation(ctx, d.Height, members.Members, raw[itemHeadBytes:])
 		case approvalItem:
 			members, results[n] = a.roster.applyApproval(members, raw[itemHeadBytes:])
 			changed = true

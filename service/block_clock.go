@@ -8,14 +8,14 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// clockItem is an item with evidence of a time. Its zero value stands for none.
+// clockItem is an item with an attestation of a time. Its zero value stands for none.
 type clockItem struct {
 	*item
 	stamp uint64
 }
 
 // recentClock returns the item that must precede a batch so that the agreed time is recent.
-func (k *evidenceKeeper) recentClock(ctx context.Context) (clockItem, error) {
+func (k *attestationKeeper) recentClock(ctx context.Context) (clockItem, error) {
 	if !k.applier.active.Load(ctx).sparse() {
 		return clockItem{}, nil
 	}
@@ -26,21 +26,21 @@ func (k *evidenceKeeper) recentClock(ctx context.Context) (clockItem, error) {
 	if err != nil || !peek(ctx, func(tx *stm.Tx) bool { return k.submitter.advancesClock(tx, k.provableTime(tx)) }) {
 		return clockItem{}, err
 	}
-	body, stamp := k.clockEvidence(ctx)
+	body, stamp := k.clockAttestation(ctx)
 	return clockItem{k.submitter.ownItem(ctx, barrierItem, body), stamp}, nil
 }
 
 // barrierBody returns the body of a barrier's item, which refreshes the agreed time if that is stale.
-func (k *evidenceKeeper) barrierBody(ctx context.Context) (body []byte) {
+func (k *attestationKeeper) barrierBody(ctx context.Context) (body []byte) {
 	if peek(ctx, k.clockIsStale) {
-		body, _ = k.clockEvidence(ctx)
+		body, _ = k.clockAttestation(ctx)
 	}
 	return body
 }
 
 // clockIsStale reports whether the agreed time is older than it gets while commands flow. That limit grows
 // with the median round trip, which faulty voters cannot raise.
-func (k *evidenceKeeper) clockIsStale(tx *stm.Tx) bool {
+func (k *attestationKeeper) clockIsStale(tx *stm.Tx) bool {
 	var trips []time.Duration
 	for _, id := range k.view.voters(tx) {
 		trips = append(trips, k.view.lastProbe(tx, id).took)
@@ -53,24 +53,24 @@ func (k *evidenceKeeper) clockIsStale(tx *stm.Tx) bool {
 	return k.provableTime(tx) > k.applier.time.last.Get(tx).stamp+uint64(usualLag)
 }
 
-// provableTime returns the time that clockEvidence would prove, or 0. It signs nothing.
-func (k *evidenceKeeper) provableTime(tx *stm.Tx) uint64 {
-	e, witnesses := k.latestStatements(tx, statement{author: k.self, stamp: k.announcer.announcedTime(tx), signature: []byte{0}})
-	return e.stamp(witnesses)
+// provableTime returns the time that clockAttestation would prove, or 0. It signs nothing.
+func (k *attestationKeeper) provableTime(tx *stm.Tx) uint64 {
+	att, witnesses := k.latestStatements(tx, statement{author: k.self, stamp: k.announcer.announcedTime(tx), signature: []byte{0}})
+	return att.stamp(witnesses)
 }
 
-// clockEvidence returns encoded evidence, and the time that it proves.
-func (k *evidenceKeeper) clockEvidence(ctx context.Context) (body []byte, stamp uint64) {
+// clockAttestation returns an encoded attestation, and the time that it proves.
+func (k *attestationKeeper) clockAttestation(ctx context.Context) (body []byte, stamp uint64) {
 	own := k.announcer.announce(ctx).statement
 	update(ctx, func(tx *stm.Tx) {
-		e, witnesses := k.latestStatements(tx, own)
-		body, stamp = e.encode(), e.stamp(witnesses)
+		att, witnesses := k.latestStatements(tx, own)
+		body, stamp = att.encode(), att.stamp(witnesses)
 	})
 	return body, stamp
 }
 
 // latestStatements returns the voters' latest statements, and how many it takes to include a correct one.
-func (k *evidenceKeeper) latestStatements(tx *stm.Tx, own statement) (_ evidence, witnesses int) {
+func (k *attestationKeeper) latestStatements(tx *stm.Tx, own statement) (_ attestation, witnesses int) {
 	var heard []announcement
 	voters := votersOf(k.view.members(tx))
 	for _, m := range voters {
@@ -78,8 +78,8 @@ func (k *evidenceKeeper) latestStatements(tx *stm.Tx, own statement) (_ evidence
 			heard = append(heard, last)
 		}
 	}
-	e := newEvidence(level{}, append(heard, announcement{statement: own}), voters)
+	att := newAttestation(level{}, append(heard, announcement{statement: own}), voters)
 	witnesses = k.witnesses(len(voters))
-	e.statements = e.statements[:min(len(e.statements), witnesses)]
-	return e, witnesses
+	att.statements = att.statements[:min(len(att.statements), witnesses)]
+	return att, witnesses
 }

@@ -56,7 +56,7 @@ func capRetention(r, limit session.Retention) session.Retention {
 }
 
 // consents are those of distinct voters. From format 3 on they are stored as the body of a barrier item,
-// which no release can take for evidence.
+// which no release can take for an attestation.
 type consents []consent
 
 func (all consents) encode() []byte {
@@ -98,7 +98,7 @@ func (all consents) raise(limit session.Retention, witnesses int) session.Retent
 }
 
 // applyConsents ignores a body that is not valid consents.
-func (k *evidenceKeeper) applyConsents(ctx context.Context, voters []Member, raw []byte) {
+func (k *attestationKeeper) applyConsents(ctx context.Context, voters []Member, raw []byte) {
 	all, ok := decodeConsents(raw, voters)
 	if !ok || k.applier.level.format < sharingFormat {
 		return
@@ -114,7 +114,7 @@ func (k *evidenceKeeper) applyConsents(ctx context.Context, voters []Member, raw
 
 // raiseRetentionLimit precedes a batch with a key. It has the voters' consents ordered, if this member's
 // retention is over the limit and they raise that.
-func (k *evidenceKeeper) raiseRetentionLimit(ctx context.Context) error {
+func (k *attestationKeeper) raiseRetentionLimit(ctx context.Context) error {
 	wanted := k.build.retention
 	if wanted.For == 0 || !k.traits.Byzantine || k.applier.active.Load(ctx).format < sharingFormat {
 		return nil
@@ -141,7 +141,7 @@ func (k *evidenceKeeper) raiseRetentionLimit(ctx context.Context) error {
 }
 
 // announcedConsents also returns the number of voters that answer.
-func (k *evidenceKeeper) announcedConsents(tx *stm.Tx, voters []ID, own consent) (all consents, heard int) {
+func (k *attestationKeeper) announcedConsents(tx *stm.Tx, voters []ID, own consent) (all consents, heard int) {
 	for _, id := range voters {
 		last, current := k.announcer.announced(tx, id)
 		if !current {

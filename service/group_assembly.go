@@ -84,7 +84,7 @@ func (g *group) assembleOrdering() {
 		a.time.slack = s.config.Timeout
 	} else {
 		o := g.newBlockOrderer()
-		g.orderer, g.view.roster, g.activator.orderer = o, o.roster, o.evidence
+		g.orderer, g.view.roster, g.activator.orderer = o, o.roster, o.attestations
 		a.time.slack = attemptTimeouts * s.config.Timeout // a statement waits for a ping, and then for a block
 	}
 	g.backups = &backups{settings: s, applier: a, identity: g.identity, view: g.view, quota: g.quota, fitness: g.fitness, orderer: g.orderer}
@@ -120,7 +120,7 @@ func (g *group) newBlockOrderer() *blockOrderer {
 		settings: s, applier: a, view: g.view, links: g.links, admission: g.admission, pending: o.pending,
 		clockOffer: stm.NewVar(clockItem{}),
 	}
-	o.evidence = &evidenceKeeper{
+	o.attestations = &attestationKeeper{
 		settings: s, applier: a, build: g.build, view: g.view, announcer: g.announcer, barriers: g.barriers,
 		submitter: o.submitter, signer: g.runner.signer,
 	}
@@ -131,7 +131,7 @@ func (g *group) newBlockOrderer() *blockOrderer {
 	o.seeder = &seeder{settings: s, applier: a, identity: g.identity, view: g.view, links: g.links, roster: o.roster, lacksSeed: stm.NewVar(false)}
 	o.app = &blockApp{
 		settings: s, applier: a, build: g.build, identity: g.identity, admission: g.admission, pending: o.pending,
-		roster: o.roster, submitter: o.submitter, evidence: o.evidence, seeder: o.seeder,
+		roster: o.roster, submitter: o.submitter, attestations: o.attestations, seeder: o.seeder,
 		backingUp: gate.NewSemaphore(1),
 	}
 	return o

@@ -112,7 +112,7 @@ func FuzzDecoders(f *testing.F) {
 	f.Add(session.Batch{Admitted: true, Keyed: true, Retention: session.Retention{For: 1, Keys: 2}, Commands: [][]byte{{1}}}.Encode())
 	f.Add((&session.Record{Until: 1}).Encode())
 	f.Add(announcement{}.encode())
-	f.Add(evidence{statements: []statement{{author: "a"}}}.encode())
+	f.Add(attestation{statements: []statement{{author: "a"}}}.encode())
 	view, _ := fresh(f.Context()).OpenSnapshot(f.Context())
 	require.NoError(f, view.Save(f.Context(), &backup))
 	for _, seed := range [][]byte{batch, request, response, backup.Bytes(), session.Outcome{}.Encode(), new(session.Record).Encode(), cbor.AppendBytes(nil, batch)} {
@@ -140,7 +140,7 @@ func FuzzDecoders(f *testing.F) {
 		if e, err := decodeLogEntry(raw); err == nil && e.level.sparse() {
 			require.Equal(t, raw, e.encode())
 		}
-		if e, ok := decodeEvidence(raw, []Member{{ID: "a"}, {ID: "b"}}); ok {
+		if e, ok := decodeAttestation(raw, []Member{{ID: "a"}, {ID: "b"}}); ok {
 			require.Equal(t, raw, e.encode())
 		}
 		_, _ = splitItems(raw, payloadItemsMax) // these must not panic
