@@ -81,7 +81,7 @@ func TestCallerGetsNoResultOfAnother(t *testing.T) {
 			propose := func(b session.Batch) error {
 				return second(client.sender.call(w.ctx, wire.Request{Op: wire.Propose, Forwarded: true, Body: b.Encode()}))
 			}
-			stored := members[0].group.(*group).applier.sessions.Records()[0]
+			stored := members[0].group.(*group).applier.locked.sessions.Records()[0]
 			for _, keyed := range []bool{false, true} {
 				w.ErrorIs(propose(session.Batch{Session: stored.Session, Sequence: stored.Sequence, Keyed: keyed, Commands: encode(own)}), ErrInvalid)
 			}

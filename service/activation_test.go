@@ -267,7 +267,7 @@ func TestDurableMachineKeepsItsVersionAndTime(t *testing.T) {
 		w.NoError(members[1].Snapshot(w.ctx))
 		w.deploy(nil, members[1])
 		w.EqualValues(5, members[1].status().Version)
-		w.Equal(members[0].group.(*group).applier.now, members[1].group.(*group).applier.now)
+		w.Equal(members[0].group.(*group).applier.locked.now, members[1].group.(*group).applier.locked.now)
 		w.Equal(4, w.add(members[1].Client, 1))
 		w.expectHealthy(members...)
 	})

@@ -25,23 +25,23 @@ func (a tappedApplier) Load(ctx context.Context, restoreInterrupted bool) error 
 	if err := a.load(ctx); err != nil {
 		return err
 	}
-	return a.activate(ctx, a.index, a.supported)
+	return a.activate(ctx, a.locked.index, a.supported)
 }
 
-func (a tappedApplier) Applied() int { return int(a.sessions.Clock) }
+func (a tappedApplier) Applied() int { return int(a.locked.sessions.Clock) }
 
 func (a tappedApplier) Records() []byte {
 	raw := a.position().encode()
-	for _, r := range a.sessions.Records() {
+	for _, r := range a.locked.sessions.Records() {
 		raw = append(raw, r.Encode()...)
 	}
 	return raw
 }
 
 func (a tappedApplier) Apply(ctx context.Context, command []byte) ([]byte, error) {
-	index := a.sessions.Clock + 1
+	index := a.locked.sessions.Clock + 1
 	raw, err := a.executeEntry(ctx, index, logEntry{
-		level: a.level,
+		level: a.locked.level,
 		stamp: stampOf(time.Date(2030, time.January, 1, 0, 0, int(index), 0, time.UTC)),
 		batch: session.Batch{Session: chain.Hash{byte(index % tappedSessions)}, Sequence: index, Commands: [][]byte{command}},
 	})
@@ -55,4 +55,6 @@ func (a tappedApplier) Apply(ctx context.Context, command []byte) ([]byte, error
 	return outcome.Results[0], nil
 }
 
-func (a tappedApplier) Commit(ctx context.Context) error { return a.commit(ctx, a.sessions.Clock) }
+func (a tappedApplier) Commit(ctx context.Context) error {
+	return a.commit(ctx, a.locked.sessions.Clock)
+}

@@ -72,7 +72,7 @@ func (o *blockOrderer) prepareHost(ctx context.Context, first genesis, voteFrom 
 	set(ctx, o.roster.returning, voteFrom > 0)
 	digest := first.digest()
 	o.roster.cluster = chain.HashOf(slices.Concat(o.digest[:], digest[:]))
-	if o.applier.index == 0 {
+	if o.applier.locked.index == 0 {
 		set(ctx, o.roster.membership, firstMembership(first))
 	} else if err := o.app.loadExtra(ctx); err != nil {
 		return err

@@ -45,7 +45,9 @@ type blockApp struct {
 // durableBlockApp is also host.Persistent.
 type durableBlockApp struct{ *blockApp }
 
-func (a durableBlockApp) AppliedHeight(context.Context) (uint64, error) { return a.applier.index, nil }
+func (a durableBlockApp) AppliedHeight(context.Context) (uint64, error) {
+	return a.applier.locked.index, nil
+}
 
 func (a *blockApp) Prepare(ctx context.Context, _ uint64, room int) ([]byte, error) {
 	if a.traits.Merges {
@@ -91,7 +93,7 @@ func (a *blockApp) Merge(ctx context.Context, payloads [][]byte) (merged []byte,
 
 func (a *blockApp) Apply(ctx context.Context, d consensus.Decided) (outcome consensus.Outcome, err error) {
 	err = a.applier.lock.change(ctx, func(ctx context.Context) error {
-		switch at := a.applier.index; {
+		switch at := a.applier.locked.index; {
 		case d.Height < at:
 			return fmt.Errorf("%w: the state machine is at height %d, but the store only at %d", ErrDataLost, at, d.Height-1)
 		case d.Height > at: // otherwise a Durable machine had committed it just before a crash
@@ -144,8 +146,7 @@ func (a *blockApp) applyPayload(ctx context.Context, d consensus.Decided) error 
 	if err != nil {
 		return err
 	}
-	a.applier.extra = slices.Concat(a.results[:], encoded)
-	if err := a.applier.commit(ctx, d.Height); err != nil {
+	if err := a.applier.commitBlock(ctx, d.Height, slices.Concat(a.results[:], encoded)); err != nil {
 		return err
 	}
 	a.answerReads(ctx, items, hashes, results)
@@ -167,7 +168,7 @@ func (a *blockApp) applyPayload(ctx context.Context, d consensus.Decided) error 
 // loadExtra reads the orderer's part of the replicated state.
 func (a *blockApp) loadExtra(ctx context.Context) error {
 	var members membership
-	if err := chain.Unmarshal(a.applier.extra[copy(a.results[:], a.applier.extra):], &members); err != nil {
+	if err := chain.Unmarshal(a.applier.locked.extra[copy(a.results[:], a.applier.locked.extra):], &members); err != nil {
 		return fmt.Errorf("%w: the state has no members of a %s cluster: %w", ErrOtherCluster, a.protocol, err)
 	}
 	set(ctx, a.roster.membership, members)
@@ -237,7 +238,7 @@ func (a *blockApp) backUp(ctx context.Context, w io.Writer) (backup host.Backup,
 		var height uint64
 		err := a.applier.exclusive(ctx, func(ctx context.Context) (err error) {
 			if err = a.seeder.plantSeed(ctx); err == nil {
-				height = a.applier.index
+				height = a.applier.locked.index
 				view, err = a.applier.openView(ctx, a.identity.load(ctx).Fenced)
 			}
 			return err

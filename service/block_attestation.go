@@ -105,11 +105,11 @@ func (k *attestationKeeper) applyAttestation(ctx context.Context, height uint64,
 		return nil, nil
 	}
 	stamp := att.stamp(k.witnesses(len(voters)))
-	activates := !a.level.covers(att.target) && k.justifies(att, len(voters), a.sessions.Clock)
-	if useful := activates || a.level.sparse() && stamp > a.now; !useful || att.count(signer.valid) < len(att.statements) {
+	activates := !a.locked.level.covers(att.target) && k.justifies(att, len(voters), a.locked.sessions.Clock)
+	if useful := activates || a.locked.level.sparse() && stamp > a.locked.now; !useful || att.count(signer.valid) < len(att.statements) {
 		return nil, nil
 	}
-	a.now = max(a.now, stamp)
+	a.advanceTime(stamp)
 	if !activates {
 		return nil, nil
 	}

@@ -62,7 +62,7 @@ func (ap *approver) change(ctx context.Context, request wire.Request) error {
 			return fmt.Errorf("%w: %s is a learner", ErrNeedsApproval, ap.self)
 		}
 		i := &intent{change: c, digest: digest, version: m.Version, expires: env.Now(ctx).Add(max(approvalLifetime, request.Within))}
-		if err := ap.applier.exclusive(ctx, func(context.Context) error { i.height = ap.applier.index; return nil }); err != nil {
+		if err := ap.applier.exclusive(ctx, func(context.Context) error { i.height = ap.applier.locked.index; return nil }); err != nil {
 			return err
 		}
 		set(ctx, ap.intent, i)
@@ -113,7 +113,7 @@ func (ap *approver) awaitChange(ctx context.Context, i *intent) error {
 // a removed member may hold the only copy of the decision that has removed it.
 func (ap *approver) awaitHandover(ctx context.Context, repeated bool) error {
 	var height uint64
-	if err := ap.applier.exclusive(ctx, func(context.Context) error { height = ap.applier.index; return nil }); err != nil {
+	if err := ap.applier.exclusive(ctx, func(context.Context) error { height = ap.applier.locked.index; return nil }); err != nil {
 		return err
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {

@@ -134,7 +134,7 @@ func (s *seeder) storeSeed(ctx context.Context, chunk func(n uint64) ([]byte, er
 // plantSeed gives the machine the state before height 1, unless it has that or a later one.
 func (s *seeder) plantSeed(ctx context.Context) error {
 	id := s.identity.load(ctx)
-	if s.seeded || s.applier.index > 0 || id.Genesis.SeedChunks == 0 {
+	if s.seeded || s.applier.locked.index > 0 || id.Genesis.SeedChunks == 0 {
 		return nil
 	}
 	digest := sha256.New()
@@ -173,8 +173,7 @@ func (s *seeder) fetchSeed(ctx context.Context, first genesis) error {
 func (s *seeder) readSeed(ctx context.Context, first genesis, accept func(host.Backup) error) error {
 	err := s.backups().Read(ctx, &seedReader{store: s.store, chunks: first.SeedChunks}, seedMachine{s.applier}, accept)
 	if err == nil && first.Skip > 0 {
-		s.applier.sessions.Clock += first.Skip
-		err = s.applier.commit(ctx, 0)
+		err = s.applier.skipIndexes(ctx, first.Skip)
 	}
 	s.seeded = err == nil
 	return err

@@ -100,15 +100,14 @@ func (all consents) raise(limit session.Retention, witnesses int) session.Retent
 // applyConsents ignores a body that is not valid consents.
 func (k *attestationKeeper) applyConsents(ctx context.Context, voters []Member, raw []byte) {
 	all, ok := decodeConsents(raw, voters)
-	if !ok || k.applier.level.format < sharingFormat {
+	if !ok || k.applier.locked.level.format < sharingFormat {
 		return
 	}
-	limit := k.applier.keepAtMost
+	limit := k.applier.locked.keepAtMost
 	raised := all.raise(limit, k.witnesses(len(voters)))
 	forged := func(c consent) bool { return !c.valid(k.signer.Load(ctx)) }
 	if raised != limit && !slices.ContainsFunc(all, forged) {
-		k.applier.keepAtMost = raised
-		set(ctx, k.applier.retentionLimit, raised)
+		k.applier.setRetentionLimit(ctx, raised)
 	}
 }
 

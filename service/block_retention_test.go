@@ -29,7 +29,7 @@ func hoardKeys(faulty, correct *testMember) {
 
 func (m *testMember) retainedKeys() (n int) {
 	m.world.NoError(m.Barrier(m.world.ctx))
-	for _, r := range m.group.(*group).applier.sessions.Records() {
+	for _, r := range m.group.(*group).applier.locked.sessions.Records() {
 		if r.Until != 0 {
 			n++
 		}

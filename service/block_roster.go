@@ -79,7 +79,7 @@ func (r *blockRoster) applyApproval(m membership, raw []byte) (membership, []byt
 	}
 	change, content, err := a.digests()
 	key, keyErr := publicKeyOf(a.Voter)
-	if err != nil || keyErr != nil || r.approvalDomain().Verify(key, content, a.Signature) != nil || m.check(a.Change, r.applier.level) != nil {
+	if err != nil || keyErr != nil || r.approvalDomain().Verify(key, content, a.Signature) != nil || m.check(a.Change, r.applier.locked.level) != nil {
 		return m, nil
 	}
 	m.Approvals = maps.Collect(maps.All(m.Approvals))

@@ -49,7 +49,7 @@ func TestSignedApprovalOfABadChangeIsIgnored(t *testing.T) {
 
 		returning := parsedChange{Add: []Member{{ID: departed}}}
 		w.False(applies(returning), "members of format 1 would refuse it")
-		roster.applier.level.format = sparseFormat
+		roster.applier.locked.level.format = sparseFormat
 		w.True(applies(returning))
 	})
 }

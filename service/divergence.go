@@ -12,16 +12,16 @@ import (
 // auditDue reports whether the agreed time has entered another audit period since the last commit.
 func (a *applier) auditDue(ctx context.Context) bool {
 	period := uint64(a.auditor.Period.Load(ctx))
-	return a.now/period != a.before/period
+	return a.locked.now/period != a.locked.before/period
 }
 
 // startAudit has the current state hashed in the background.
 func (a *applier) startAudit(ctx context.Context) {
-	index := a.sessions.Clock
+	index := a.locked.sessions.Clock
 	if a.state.auditsEntries {
-		index = a.index
+		index = a.locked.index
 	}
-	if a.level.sparse() && a.state.scheme != 0 && a.sessions.Clock > 0 {
+	if a.locked.level.sparse() && a.state.scheme != 0 && a.locked.sessions.Clock > 0 {
 		a.auditor.Start(ctx, index, func() (audit.View, error) { return a.state.open(ctx, a.state.auditForm) })
 	}
 }

@@ -37,15 +37,14 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 		err = g.orderer.open(ctx, &id, nil)
 	} else {
 		err = g.backups.restore(ctx, &id)
-		g.applier.lock.incomplete = err != nil // the backup's commands may have begun a transaction
-		g.applier.discardUncommitted(ctx)
+		g.applier.endImport(ctx, err == nil)
 	}
 	if err != nil {
 		return fromHost(err)
 	}
 	if !stored && !id.Joiner {
 		id.FirstFormat, id.FirstVersion = g.applier.supported.format, g.applier.supported.version
-		id.FirstIndex = g.applier.sessions.Clock + 1
+		id.FirstIndex = g.applier.locked.sessions.Clock + 1
 		if g.traits.Log { // see activator.mustSkip
 			id.FirstIndex += id.Genesis.Skip
 		}

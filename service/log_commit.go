@@ -52,7 +52,7 @@ func (m *groupedLogMachine) Apply(ctx context.Context, index uint64, raw []byte)
 // join adds an entry to the open transaction if that stays within the limits of one batch, or begins another.
 func (m *groupedLogMachine) join(ctx context.Context, index uint64, commands, bytes int) error {
 	fits := m.group.commands+commands <= session.CommandsMax && int64(m.group.bytes+bytes) <= min(session.CommandBytesMax, m.room.Load())
-	if m.group.open && (!fits || len(m.applier.changes) >= commitRecordsEnough) { // each entry may expire many keys
+	if m.group.open && (!fits || len(m.applier.locked.changes) >= commitRecordsEnough) { // each entry may expire many keys
 		if err := m.CommitGroup(ctx); err != nil {
 			return err
 		}

@@ -94,3 +94,10 @@ func (a *applier) discardUncommitted(ctx context.Context) {
 		d.DiscardUncommitted(env.WithoutCancel(ctx))
 	}
 }
+
+// endImport follows the reading of Config.Restore, which precedes the host and takes no lock. A failure counts
+// as an interrupted change, since the backup's commands may have begun a transaction.
+func (a *applier) endImport(ctx context.Context, succeeded bool) {
+	a.lock.incomplete = !succeeded
+	a.discardUncommitted(ctx)
+}

@@ -105,7 +105,7 @@ func FuzzDecoders(f *testing.F) {
 	fresh := func(ctx context.Context) *applier {
 		state := Combine(map[string]Snapshotter{"a": NewMap[string, int]()})
 		a := newApplier(ctx, inspectMachine(ctx, state, false, 0), level{format: newestFormat}, nil)
-		a.level = a.supported
+		a.locked.level = a.supported
 		return a
 	}
 	f.Add(logEntry{level: level{format: sparseFormat}, kind: activationEntry}.encode())

@@ -62,9 +62,9 @@ func TestMembersWithDifferentRetentionsAgree(t *testing.T) {
 			}
 			for i, m := range members {
 				w.Equal(2*len(members), m.read())
-				records := m.group.(*group).applier.sessions.Records()
-				w.Equal(members[0].group.(*group).applier.sessions.Records(), records)
-				left := time.Duration(max(records[2*i].Until, m.group.(*group).applier.now) - m.group.(*group).applier.now)
+				records := m.group.(*group).applier.locked.sessions.Records()
+				w.Equal(members[0].group.(*group).applier.locked.sessions.Records(), records)
+				left := time.Duration(max(records[2*i].Until, m.group.(*group).applier.locked.now) - m.group.(*group).applier.locked.now)
 				want := m.config.KeyRetention
 				if w.byzantine() { // the highest settings may be those of faulty voters
 					want = min(want, members[len(members)-m.group.(*group).witnesses(len(members))].config.KeyRetention)

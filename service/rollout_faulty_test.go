@@ -176,7 +176,7 @@ func TestRetryAcrossTheActivationOfFormat3RunsOnce(t *testing.T) {
 		}
 		w.EqualValues(newestFormat, members[0].status().Format)
 		w.EqualValues(3, send(w, client, job1{}).Index)
-		for _, r := range members[0].group.(*group).applier.sessions.Records() {
+		for _, r := range members[0].group.(*group).applier.locked.sessions.Records() {
 			w.Zero(r.Until, "format 2 has no retention")
 		}
 	})

@@ -151,6 +151,6 @@ func TestWrongClockOfALeaderDoesNotMoveTheAgreedTime(t *testing.T) {
 		}))
 		w.NoError(await(w.ctx, done.Get))
 		w.Equal(2, leader.read())
-		w.WithinDuration(env.Now(w.ctx), time.Unix(0, int64(leader.group.(*group).applier.now)), time.Second)
+		w.WithinDuration(env.Now(w.ctx), time.Unix(0, int64(leader.group.(*group).applier.locked.now)), time.Second)
 	})
 }

@@ -29,7 +29,7 @@ func TestCommandMayCompleteWhatItHasSet(t *testing.T) {
 			return nil, nil
 		})
 		require.NoError(t, a.activate(ctx, 1, a.supported))
-		require.NoError(t, second(a.run(ctx, 1, nil, a.level)))
+		require.NoError(t, second(a.run(ctx, 1, nil, a.locked.level)))
 		for _, stored := range peek(ctx, func(tx *stm.Tx) []account {
 			alice, _ := accounts.Get(tx, "alice")
 			return []account{*alice, last.Get(tx)[0]}

@@ -30,7 +30,7 @@ func (a *applier) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader
 		return read.err
 	}
 	a.meter.sizeRecorder(ctx)(ctx, read.bytes)
-	a.fencedBackup = h.fenced
+	a.locked.fencedBackup = h.fenced
 	a.resume(ctx, h.position, h.records)
 	for _, record := range h.records {
 		a.noteSession(record.Session, record)
@@ -77,7 +77,7 @@ func (a *applier) beginRestore(ctx context.Context) error {
 	if err := a.restoring.set(ctx, true); err != nil {
 		return err
 	}
-	for _, record := range a.sessions.Records() {
+	for _, record := range a.locked.sessions.Records() {
 		a.noteSession(record.Session, nil)
 	}
 	if err := a.commitAllButLastPart(ctx); err != nil {
@@ -104,10 +104,10 @@ func (a *applier) deleteForeignRecords(ctx context.Context, restored []*session.
 			return err
 		}
 		if !wanted[string(e.Key)] {
-			a.changes = append(a.changes, store.Op{Key: bytes.Clone(e.Key), Delete: true})
+			a.locked.changes = append(a.locked.changes, store.Op{Key: bytes.Clone(e.Key), Delete: true})
 		}
 	}
-	if err := a.commitAllButLastPart(ctx); err != nil || len(a.changes) == 0 {
+	if err := a.commitAllButLastPart(ctx); err != nil || len(a.locked.changes) == 0 {
 		return err
 	}
 	return a.commitRecords(ctx)
@@ -126,18 +126,18 @@ func (a *applier) commitAllButLastPart(ctx context.Context) error {
 	if !a.hasOwnDatabase() {
 		return nil
 	}
-	changes := a.changes
+	changes := a.locked.changes
 	slices.SortStableFunc(changes, func(x, y store.Op) int { return bytes.Compare(x.Key, y.Key) })
-	a.changes = nil
+	a.locked.changes = nil
 	size := 0
 	for _, op := range changes {
-		if len(a.changes) >= commitRecordsEnough || size >= commitBytesEnough {
+		if len(a.locked.changes) >= commitRecordsEnough || size >= commitBytesEnough {
 			if err := cmp.Or(a.commitRecords(ctx), ctx.Err()); err != nil {
 				return err
 			}
 			size = 0
 		}
-		a.changes = append(a.changes, op)
+		a.locked.changes = append(a.locked.changes, op)
 		size += len(op.Value)
 	}
 	return nil
