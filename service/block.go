@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
@@ -69,13 +68,11 @@ func (o *blockOrderer) open(ctx context.Context, id *identity, backup io.Reader)
 }
 
 func (o *blockOrderer) prepareHost(ctx context.Context, first genesis, voteFrom uint64) (err error) {
-	set(ctx, o.roster.returning, voteFrom > 0)
-	digest := first.digest()
-	o.roster.cluster = chain.HashOf(slices.Concat(o.digest[:], digest[:]))
-	if o.applier.locked.index == 0 {
-		set(ctx, o.roster.membership, firstMembership(first))
-	} else if err := o.app.loadExtra(ctx); err != nil {
-		return err
+	o.roster.open(ctx, first, voteFrom)
+	if o.applier.locked.index > 0 {
+		if err := o.app.loadExtra(ctx); err != nil {
+			return err
+		}
 	}
 	var app consensus.App = o.app
 	if o.applier.durable != nil {

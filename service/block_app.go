@@ -152,7 +152,7 @@ func (a *blockApp) applyPayload(ctx context.Context, d consensus.Decided) error 
 	a.answerReads(ctx, items, hashes, results)
 	update(ctx, func(tx *stm.Tx) {
 		if changed {
-			a.roster.membership.Set(tx, members)
+			a.roster.publish(tx, members)
 		}
 		for n, hash := range hashes {
 			a.pending.finish(tx, hash, proposalOutcome{result: results[n]})
@@ -171,7 +171,7 @@ func (a *blockApp) loadExtra(ctx context.Context) error {
 	if err := chain.Unmarshal(a.applier.locked.extra[copy(a.results[:], a.applier.locked.extra):], &members); err != nil {
 		return fmt.Errorf("%w: the state has no members of a %s cluster: %w", ErrOtherCluster, a.protocol, err)
 	}
-	set(ctx, a.roster.membership, members)
+	update(ctx, func(tx *stm.Tx) { a.roster.publish(tx, members) })
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"maps"
 	"slices"
 
@@ -17,10 +18,25 @@ type blockRoster struct {
 	identity *identityStore
 	view     *clusterView
 
-	cluster    chain.Hash           // in signatures; set before the host is made
-	membership *stm.Var[membership] // once the host runs, only blockApp writes it
+	cluster    chain.Hash           // in signatures; set by open
+	membership *stm.Var[membership] // written by open and publish
 	returning  *stm.Var[bool]       // see awaitReturn
 }
+
+// open prepares the roster before the host is made. voteFrom is positive if this replica returns after its
+// deletion. At height 0 the founders are the members. At a later one, the caller must publish the members
+// that the state machine has stored.
+func (r *blockRoster) open(ctx context.Context, first genesis, voteFrom uint64) {
+	set(ctx, r.returning, voteFrom > 0)
+	digest := first.digest()
+	r.cluster = chain.HashOf(slices.Concat(r.digest[:], digest[:]))
+	if r.applier.locked.index == 0 {
+		set(ctx, r.membership, firstMembership(first))
+	}
+}
+
+// publish shows other tasks the members of the state that the applier has committed, loaded or restored.
+func (r *blockRoster) publish(tx *stm.Tx, m membership) { r.membership.Set(tx, m) }
 
 // replaying reports whether the host has yet to reach its stored tip. The membership is then a
 // former one, and like Config.Peers it may list members that were removed.
