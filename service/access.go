@@ -22,6 +22,15 @@ func accessFor(op wire.Op) (Access, string) {
 	return ReadAccess, "read"
 }
 
+// membersOnly reports whether only replicas may make a request, whatever Config.Authorize grants.
+func membersOnly(op wire.Op) bool {
+	switch op {
+	case wire.Ping, wire.Offer, wire.Genesis, wire.Seed, wire.Decode:
+		return true
+	}
+	return false
+}
+
 // knows reports whether a peer is among the replicas, or is authorized.
 func (s *server) knows(ctx context.Context, peer ID) bool {
 	replica := peek(ctx, func(tx *stm.Tx) bool {
@@ -29,44 +38,71 @@ func (s *server) knows(ctx context.Context, peer ID) bool {
 		_, contact := findAddress(s.links.contacts.Get(tx), peer)
 		return member || contact
 	})
-	return replica || s.config.Authorize != nil && s.config.Authorize(peer) > NoAccess
+	return replica || (s.config.Authorize != nil && s.config.Authorize(peer) > NoAccess)
 }
 
+// authorize returns nil if a peer may make a kind of request. It judges by the members that this replica
+// knows, which may be outdated; see permit. While it knows none, the error matches ErrUnavailable, so
+// that the peer tries again.
 func (s *server) authorize(ctx context.Context, peer ID, op wire.Op) error {
 	var member, joined bool
 	update(ctx, func(tx *stm.Tx) { member, joined = s.view.lookUp(tx, peer) })
-	access := NoAccess
-	if member && s.traits.Byzantine {
-		access = WriteAccess
-	} else if member {
-		access = AdminAccess
-	}
-	if access < AdminAccess && s.config.Authorize != nil {
-		access = max(access, s.config.Authorize(peer))
-	}
-	needed, action := accessFor(op)
-	switch id := s.identity.load(ctx); {
-	case id.Version == 0 || !joined && !id.Joiner:
+	access := s.accessOf(peer, member)
+	id := s.identity.load(ctx)
+
+	// A founder knows no members until its host has read the store. Config.Peers cannot stand in for
+	// them, since it may list one that was removed (TestRemovedFounderGetsNothingDuringAReplay).
+	identityLoaded := id.Version != 0
+	founderIsLoading := !joined && !id.Joiner
+	if !identityLoaded || founderIsLoading {
 		return unavailable("%s is starting", s.self)
-	case !joined && (op == wire.Hello || op == wire.Ping) && hasMember(peek(ctx, s.view.seeds), peer):
-		return nil
-	case !joined:
+	}
+	if !joined {
+		// A joiner has only its seeds to go by. It answers their pings, which tell them its build and its
+		// progress, and the hello with which each stream begins.
+		partOfPing := op == wire.Hello || op == wire.Ping
+		if partOfPing && hasMember(peek(ctx, s.view.seeds), peer) {
+			return nil
+		}
 		return unavailable("%s has not joined yet", s.self)
-	case access == NoAccess || !member && (op == wire.Ping || op == wire.Offer || op == wire.Genesis || op == wire.Seed || op == wire.Decode):
-		return marked(fmt.Errorf("%w: %s is neither a member of %q nor authorized by %s", ErrDenied, peer, s.name, s.self), ErrNotMember)
-	case access < needed:
+	}
+	if access == NoAccess || (!member && membersOnly(op)) {
+		// ErrNotMember tells a replica that it has missed its removal (clusterView.disowned), and makes
+		// a client ask the other members (remote.tryEach).
+		err := fmt.Errorf("%w: %s is neither a member of %q nor authorized by %s", ErrDenied, peer, s.name, s.self)
+		return marked(err, ErrNotMember)
+	}
+	if needed, action := accessFor(op); access < needed {
 		return fmt.Errorf("%w: %s may not %s %q", ErrDenied, peer, action, s.name)
 	}
 	return nil
 }
 
-// permit checks a write that authorize has allowed. Where that rests on the peer's membership, it asks
-// for the current members, since this replica may not have seen a removal or a demotion yet. Only the
-// leader takes a log's forwarded requests, unless they have relays left.
+// accessOf returns the higher of a peer's rights as a member and those that Config.Authorize gives it.
+func (s *server) accessOf(peer ID, member bool) Access {
+	access := NoAccess
+	switch {
+	case member && s.traits.Byzantine:
+		// With AdminAccess, one faulty member could have the correct voters approve any change of
+		// members (TestOneByzantineVoterCannotChangeMembers).
+		access = WriteAccess
+	case member:
+		access = AdminAccess
+	}
+	if access < AdminAccess && s.config.Authorize != nil {
+		access = max(access, s.config.Authorize(peer))
+	}
+	return access
+}
+
+// permit completes the check of a write or an administrative request that authorize has allowed. It applies
+// Config.Admit and Config.ReadOnlyLearners. Where the verdict rests on the peer's membership, it first
+// catches up with the cluster, since this replica may not have seen a removal or a demotion yet
+// (TestRemovedMemberGetsNothingFromALaggingReplica).
 func (s *server) permit(ctx context.Context, request wire.Request) error {
 	peer := request.Caller
 	needed, _ := accessFor(request.Op)
-	if needed == ReadAccess {
+	if needed == ReadAccess { // serve authorizes a query again after it has run
 		return nil
 	}
 	isMember := func(tx *stm.Tx) bool {
@@ -74,19 +110,30 @@ func (s *server) permit(ctx context.Context, request wire.Request) error {
 		return member
 	}
 	member := peek(ctx, isMember)
-	screened := request.Op == wire.Propose && s.config.Admit.enabled()
-	granted := s.config.Authorize != nil && s.config.Authorize(peer) >= needed
-	current := s.traits.Log && request.Forwarded && request.Relays == 0
-	if !current && (!granted || member && (screened || s.config.ReadOnlyLearners)) {
+	admitChecksClients := request.Op == wire.Propose && s.config.Admit.enabled()
+	grantedByConfig := s.config.Authorize != nil && s.config.Authorize(peer) >= needed
+
+	// The membership matters if it is the peer's only right to the request...
+	restsOnMembership := !grantedByConfig ||
+		// ...or exempts the peer from Config.Admit...
+		(member && admitChecksClients) ||
+		// ...or if the peer may have become a learner, which must not write.
+		(member && s.config.ReadOnlyLearners)
+
+	// logOrderer.order refuses such a request unless this replica leads, and a leader has the current
+	// members. So the writes that followers forward need no barrier.
+	onlyForLeader := s.traits.Log && request.Forwarded && request.Relays == 0
+
+	if restsOnMembership && !onlyForLeader {
 		if _, err := s.attempt(ctx, wire.Request{Op: wire.Barrier, Within: request.Within}); err != nil {
-			return withCertainty(err, false)
+			return withCertainty(err, false) // the request itself has had no effect
 		}
 		if err := s.authorize(ctx, peer, request.Op); err != nil {
 			return err
 		}
 		member = peek(ctx, isMember)
 	}
-	if screened && !member {
+	if admitChecksClients && !member {
 		return s.admitClient(ctx, request)
 	}
 	return s.refuseLearner(ctx, peer)
