@@ -39,7 +39,8 @@ func (s *sender) submit(ctx context.Context, command []byte) ([]byte, error) {
 	}
 	deadline, _ := ctx.Deadline()
 	p := &proposal{command, env.Now(ctx), deadline, stm.NewVar[*proposalOutcome](nil)}
-	if s.unanswered.Add(1) > 1 && !s.concurrent.Load(ctx) {
+	overlaps := s.unanswered.Add(1) > 1
+	if overlaps && !s.concurrent.Load(ctx) { // run then starts the other sessions
 		s.concurrent.Store(ctx, true)
 	}
 	place, err := stm.Atomically(ctx, func(tx *stm.Tx) (uint64, error) {
@@ -59,6 +60,12 @@ func (s *sender) submit(ctx context.Context, command []byte) ([]byte, error) {
 		outcome.callers.leave(ctx)
 		return outcome.result, outcome.err
 	}
+	return nil, s.abandon(ctx, p, place)
+}
+
+// abandon withdraws a proposal whose caller has given up, and returns the caller's error. That matches
+// ErrUncertain unless the proposal was still at its place in the queue.
+func (s *sender) abandon(ctx context.Context, p *proposal, place uint64) error {
 	sent := transact(ctx, func(tx *stm.Tx) bool {
 		_, queued := s.queue.Get(tx).Get(place)
 		if p.outcome.Get(tx) == nil {
@@ -70,7 +77,7 @@ func (s *sender) submit(ctx context.Context, command []byte) ([]byte, error) {
 		return !queued
 	})
 	p.outcome.Load(ctx).callers.leave(ctx) // the answer may have come just now
-	return nil, s.gaveUp(ctx, sent)
+	return s.gaveUp(ctx, sent)
 }
 
 // run sends batches until ctx ends.
@@ -93,6 +100,8 @@ func (s *sender) run(ctx context.Context) error {
 	})
 }
 
+// runSession sends the batches of one session. It sends one at a time, since the replicas remember only
+// a session's last.
 func (s *sender) runSession(ctx context.Context) error {
 	var batch session.Batch
 	copy(batch.Session[:], nonce(ctx))
@@ -105,6 +114,7 @@ func (s *sender) runSession(ctx context.Context) error {
 			s.send(ctx, &batch, proposals)
 			continue
 		}
+		// The clock reading is too old for a batch. If the cluster is unavailable, the proposals stay queued.
 		switch err := s.refreshClock(ctx, s.hasQueued); {
 		case err == nil:
 			s.send(ctx, &batch, transact(ctx, func(tx *stm.Tx) []*proposal { return s.shedLate(tx, s.take(tx)) }))
@@ -137,7 +147,9 @@ func (s *sender) take(tx *stm.Tx) (taken []*proposal) {
 	queue := s.queue.Get(tx)
 	size, end := 0, queue.Hi()
 	for place, p := range queue.All() {
-		if size += len(p.command); len(taken) == session.CommandsMax || len(taken) > 0 && size > batchBytes {
+		size += len(p.command)
+		tooLarge := len(taken) > 0 && size > batchBytes // a single command is taken at any size
+		if tooLarge || len(taken) == session.CommandsMax {
 			end = place
 			break
 		}
@@ -155,27 +167,32 @@ func (s *sender) send(ctx context.Context, batch *session.Batch, proposals []*pr
 		return slices.ContainsFunc(proposals, func(p *proposal) bool { return p.outcome.Get(tx) == nil })
 	}
 	for peek(ctx, wanted) {
+		batch.Sequence++
 		// Since never falls, so an abandoned batch cannot revive a session in which a later one has expired.
-		batch.Sequence, batch.Since = batch.Sequence+1, max(batch.Since, s.clock.Load(ctx).clock)
+		batch.Since = max(batch.Since, s.clock.Load(ctx).clock)
 		next := *batch
 		next.Commands = make([][]byte, len(proposals))
 		for i, p := range proposals {
 			next.Commands[i] = p.command
 		}
 		results, err := s.propose(ctx, next, slices.MinFunc(proposals, byDeadline).deadline, wanted)
+
+		// Commands go out under a new sequence number only if they have certainly not run. Otherwise
+		// they could run twice.
+		certain := !errors.Is(err, ErrUncertain)
 		switch f, overloaded := errors.AsType[forecast](err); {
-		case err == nil:
+		case err == nil: // the commands without a result have not been applied
 			s.answer(ctx, proposals[:len(results)], results)
 			proposals = proposals[len(results):]
-		case overloaded && !errors.Is(err, ErrUncertain):
+		case overloaded && certain:
 			s.refused.Store(ctx, refusedBatch{each: f.each, at: env.Now(ctx)})
 			proposals = transact(ctx, func(tx *stm.Tx) []*proposal { return s.shed(tx, proposals, f) })
-		case errors.Is(err, ErrTooLarge) && !errors.Is(err, ErrUncertain) && len(proposals) > 1: // only one may be at fault
+		case errors.Is(err, ErrTooLarge) && certain && len(proposals) > 1: // only one may be at fault
 			s.send(ctx, batch, proposals[:len(proposals)/2])
 			proposals = proposals[len(proposals)/2:]
 		default:
 			if ctx.Err() != nil {
-				err = withCertainty(ErrStopped, errors.Is(err, ErrUncertain))
+				err = withCertainty(ErrStopped, !certain)
 			}
 			update(ctx, func(tx *stm.Tx) { failProposals(tx, proposals, err) })
 		}

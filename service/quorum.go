@@ -119,6 +119,7 @@ func (q *quorumRemote) call(ctx context.Context, v *voterLink, p *poll) error {
 	return nil
 }
 
+// attempt sends a read or a write to all voters. Status and administration go to one member at a time.
 func (q *quorumRemote) attempt(ctx context.Context, request wire.Request) (wire.Response, error) {
 	switch request.Op {
 	case wire.Barrier:
@@ -126,27 +127,45 @@ func (q *quorumRemote) attempt(ctx context.Context, request wire.Request) (wire.
 	case wire.Watch:
 		return q.askBundle(ctx, request)
 	case wire.Query:
+		// Without a nonce the voters answer from their state, and order nothing. The read is ordered only
+		// if they disagree, or give no answer because that would be unsafe; see blockOrderer.readFast.
 		fast := request
-		fast.Voters, fast.Within = q.digest, q.config.Timeout
-		if response, err := q.ask(ctx, fast, true); err == nil && len(response.Body) > 0 || ctx.Err() != nil {
+		fast.Voters = q.digest
+		fast.Within = q.config.Timeout
+		response, err := q.ask(ctx, fast, true)
+		answered := err == nil && len(response.Body) > 0
+		if answered || ctx.Err() != nil {
 			return response, err
 		}
+		return q.askOrdered(ctx, request)
 	case wire.Propose:
 		if err := q.askForecast(ctx, request); err != nil {
 			return wire.Response{}, err
 		}
-	default:
-		return q.remote.attempt(ctx, request)
+		return q.askOrdered(ctx, request)
 	}
-	began, budget := env.Now(ctx), request.Budget
-	request.Voters, request.Nonce, request.Budget = q.digest, nonce(ctx), 0
+	return q.remote.attempt(ctx, request)
+}
+
+// askOrdered has a proposal or a query ordered. All voters make the same item from its nonce, so it is
+// ordered once.
+func (q *quorumRemote) askOrdered(ctx context.Context, request wire.Request) (wire.Response, error) {
+	began := env.Now(ctx)
+	budget := request.Budget
+	request.Voters = q.digest
+	request.Nonce = nonce(ctx)
+	request.Budget = 0 // no voter may refuse it for overload; see askForecast
 	response, err := q.ask(ctx, request, false)
-	if now := env.Now(ctx); budget > 0 && now.Sub(began) > budget/8 {
+
+	now := env.Now(ctx)
+	if slow := budget > 0 && now.Sub(began) > budget/8; slow { // the next proposals ask for a forecast first
 		set(ctx, q.slowAt, now)
 	}
 	if err == nil && request.Op == wire.Propose {
+		// The sender would repeat the commands of an expired batch, but a faulty voter may have had a copy
+		// ordered before (TestQuorumClientTakesAnExpiredSessionForUncertain).
 		if outcome, _ := session.DecodeOutcome(response.Body); outcome.Verdict == session.Expired {
-			err = marked(ErrSessionExpired, ErrUncertain) // a faulty voter may have ordered a copy before
+			err = marked(ErrSessionExpired, ErrUncertain)
 		}
 	}
 	return response, err
@@ -214,9 +233,11 @@ func (q *quorumRemote) ask(ctx context.Context, request wire.Request, impatient 
 	var deadline time.Time
 	for len(agreeing) < q.quorum {
 		seen := len(replies)
-		if len(agreeing)+len(q.voters)-seen >= q.quorum {
+		outstanding := len(q.voters) - seen
+		if len(agreeing)+outstanding >= q.quorum { // otherwise no reply can make a quorum any more
 			_ = await(ctx, func(tx *stm.Tx) bool { // without a further reply the poll fails
-				return len(p.replies.Get(tx)) > seen || q.stopped.Get(tx) || !deadline.IsZero() && env.Reached(tx, deadline)
+				return len(p.replies.Get(tx)) > seen || q.stopped.Get(tx) ||
+					(!deadline.IsZero() && env.Reached(tx, deadline))
 			})
 		}
 		if replies = p.replies.Load(ctx); len(replies) == seen {
@@ -250,7 +271,7 @@ func (r reply) notAdmitted() bool {
 func (q *quorumRemote) refusedByAll(ctx context.Context, p *poll) bool {
 	_ = await(ctx, func(tx *stm.Tx) bool { return len(p.replies.Get(tx)) == len(q.voters) || q.stopped.Get(tx) })
 	replies := p.replies.Load(ctx)
-	taken := func(r reply) bool { return r.err == nil || errors.Is(r.err, ErrUncertain) && !r.notAdmitted() }
+	taken := func(r reply) bool { return r.err == nil || (errors.Is(r.err, ErrUncertain) && !r.notAdmitted()) }
 	return len(replies) == len(q.voters) && !slices.ContainsFunc(replies, taken)
 }
 

@@ -49,6 +49,7 @@ func newRemote(c ClientConfig, peers []address) *remote {
 // isWatch reports whether a request is a query that has been found to wait.
 func isWatch(request wire.Request) bool { return request.Op == wire.Query && !request.Forwarded }
 
+// attempt waits until a stream is free for the request's kind, and calls tryEach.
 func (r *remote) attempt(ctx context.Context, request wire.Request) (wire.Response, error) {
 	if request.Op == wire.Watch { // watchBundler counts those
 		return r.tryEach(ctx, request)
@@ -66,62 +67,106 @@ func (r *remote) attempt(ctx context.Context, request wire.Request) (wire.Respon
 	return r.tryEach(ctx, request)
 }
 
-// tryEach goes through the replicas until one answers, or may have acted. A refusal is final only if
-// most of them refuse: a single one may have been removed, or may lag. That of a restored copy is
-// also final if no member is left to ask.
+// tryEach goes through the replicas of the route until one answers, or may have acted. If none does,
+// failedRound.verdict decides whether the request is worth repeating.
 func (r *remote) tryEach(ctx context.Context, request wire.Request) (wire.Response, error) {
-	now := r.route.Load(ctx)
+	current := r.route.Load(ctx)
 	if !r.config.Pinned {
-		request.Known = now.known
-		if !now.failedAt.IsZero() && env.Now(ctx).Sub(now.failedAt) > detourTimeouts*r.config.Timeout {
-			request.Known = unknownRoute
-		}
+		request.Known = r.knownDigest(ctx, current)
 	}
-	var refusals []error
-	var last, fenced error
-	reached := false // a member that may serve later
-	learners := 0    // that are read-only
-	for _, a := range now.addresses {
+	var round failedRound
+	for _, replica := range current.addresses {
 		limited, cancel := env.WithTimeout(ctx, request.Within+r.config.Timeout)
-		response, err := received(r.pool.Call(limited, a.id, a.dial, request))
+		response, err := received(r.pool.Call(limited, replica.id, replica.dial, request))
 		cancel()
-		refused := errors.Is(err, ErrNotMember) || errors.Is(err, ErrOtherCluster) || errors.Is(err, ErrNeedsApproval)
+
+		// An answer is a success, or an error that no other replica would change.
+		refused := isRefusal(err)
 		if !refused && !errors.Is(err, ErrUnavailable) {
-			if now.failure != nil || last != nil || len(response.Addresses) > 0 {
+			followsFailure := current.failure != nil || round.last != nil
+			if followsFailure || len(response.Addresses) > 0 { // otherwise there is nothing to write
 				r.learn(ctx, response)
 			}
 			return response, err
 		}
-		last = marked(err, ErrUnavailable)
-		// Callers with short deadlines must get past a silent replica too. A watch that runs out shows nothing.
-		if ctx.Err() == nil || !errors.Is(ctx.Err(), context.Canceled) && !isWatch(request) {
-			r.demote(ctx, a, last)
+		round.last = marked(err, ErrUnavailable)
+		if countsAgainstReplica(ctx, request) {
+			r.demote(ctx, replica, round.last)
 		}
+		// The sender must hear that the request may have had an effect. A later replica's error would hide that.
 		if ctx.Err() != nil || errors.Is(err, ErrUncertain) {
-			return response, last
+			return response, round.last
 		}
+
 		if errors.Is(err, ErrFenced) {
-			fenced = err
+			round.fenced = err
 		}
-		reached = reached || !refused && response.Error != ""
-		if refused {
-			refusals = append(refusals, err)
-		} else if errors.Is(err, ErrDenied) && len(response.Addresses) > 0 && !r.config.Pinned {
-			r.learn(ctx, response)
-		} else if errors.Is(err, ErrDenied) {
-			learners++
+		if !refused && response.Error != "" { // the error is the replica's own, and not the network's
+			round.reachedMember = true
+		}
+		fromLearner := errors.Is(err, ErrDenied) // with ErrUnavailable, from a read-only one; see server.serve
+		switch {
+		case refused:
+			round.refusals = append(round.refusals, err)
+		case fromLearner && len(response.Addresses) > 0 && !r.config.Pinned:
+			r.learn(ctx, response) // the next attempt can go to a voter
+		case fromLearner:
+			round.learners++
 		}
 	}
-	if learners == len(now.addresses) {
-		return wire.Response{}, marked(errors.New(last.Error()), ErrDenied)
+	return wire.Response{}, round.verdict(len(current.addresses))
+}
+
+// knownDigest returns the value for wire.Request.Known. Some time after a failure has reordered the route,
+// it asks for the addresses again. The client would otherwise stay with a follower while the leader stays the same.
+func (r *remote) knownDigest(ctx context.Context, current route) uint64 {
+	onDetour := !current.failedAt.IsZero()
+	if onDetour && env.Now(ctx).Sub(current.failedAt) > detourTimeouts*r.config.Timeout {
+		return unknownRoute
 	}
-	if fenced != nil && !reached {
-		return wire.Response{}, fenced
+	return current.known
+}
+
+// isRefusal reports whether an error may hold for only the replica that sent it. That one may have been
+// removed, may lag, may run another cluster, or may be one of several voters that must approve a change.
+func isRefusal(err error) bool {
+	return errors.Is(err, ErrNotMember) || errors.Is(err, ErrOtherCluster) || errors.Is(err, ErrNeedsApproval)
+}
+
+// countsAgainstReplica reports whether a failed call is a reason to try the other replicas first.
+func countsAgainstReplica(ctx context.Context, request wire.Request) bool {
+	if ctx.Err() == nil {
+		return true
 	}
-	if 2*len(refusals) > len(now.addresses) {
-		return wire.Response{}, refusals[len(refusals)-1]
+	// A deadline counts, or callers with short ones would never get past a silent replica. A cancellation
+	// shows nothing about the replica, and nor does a watch that runs out.
+	return !errors.Is(ctx.Err(), context.Canceled) && !isWatch(request)
+}
+
+// failedRound is what the replicas have said in a call of tryEach in which none has answered.
+type failedRound struct {
+	last          error   // of the last replica; it matches ErrUnavailable
+	refusals      []error // see isRefusal
+	fenced        error   // of a restored copy or a suspended member; see errSuspended
+	reachedMember bool    // one that may serve later
+	learners      int     // read-only ones that have shown the client no way to a voter
+}
+
+// verdict returns the error of a round through so many replicas. The last case has the sender try again.
+func (f failedRound) verdict(replicas int) error {
+	switch {
+	case f.learners == replicas:
+		// No retry would find a voter, so the error loses its ErrUnavailable
+		// (TestPinnedClientIsToldAtOnceThatItMayNotWrite).
+		return marked(errors.New(f.last.Error()), ErrDenied)
+	case f.fenced != nil && !f.reachedMember:
+		// A copy may be a trial beside a working cluster. Its word is final only if no member is left
+		// to ask (TestClientThatReachesOnlyACopyIsFenced).
+		return f.fenced
+	case 2*len(f.refusals) > replicas: // a minority may have been removed, or may lag
+		return f.refusals[len(f.refusals)-1]
 	}
-	return wire.Response{}, last
+	return f.last
 }
 
 // demote moves a replica to the end of the route.

@@ -82,9 +82,11 @@ func (s *sender) call(ctx context.Context, request wire.Request) (wire.Response,
 
 // repeat is call, but also gives up once wanted, which may be nil, is false. It reports whether a
 // failed attempt may have had an effect.
-func (s *sender) repeat(ctx context.Context, request wire.Request, wanted func(*stm.Tx) bool) (_ wire.Response, uncertain bool, _ error) {
+func (s *sender) repeat(
+	ctx context.Context, request wire.Request, wanted func(*stm.Tx) bool,
+) (_ wire.Response, uncertain bool, _ error) {
 	request.Within = cmp.Or(request.Within, attemptTimeouts*s.timeout)
-	changes := request.Op == wire.Propose || request.Op == wire.Change || request.Op == wire.Transfer
+	hasEffect := request.Op == wire.Propose || request.Op == wire.Change || request.Op == wire.Transfer
 	for pause := s.timeout / 100; ; pause = min(2*pause, s.timeout/4) {
 		if ctx.Err() != nil || s.stopped.Load(ctx) {
 			return wire.Response{}, uncertain, s.gaveUp(ctx, uncertain)
@@ -92,26 +94,42 @@ func (s *sender) repeat(ctx context.Context, request wire.Request, wanted func(*
 		began := env.Now(ctx)
 		response, err := s.attempt(ctx, request)
 		if err == nil {
-			// A Quorum client's queries do not refresh the agreed time, so they do not replace its barrier.
-			if request.Op == wire.Propose || request.Op == wire.Barrier || request.Op == wire.Query && !s.quorum {
+			if s.replacesBarrier(request.Op) {
 				set(ctx, s.clock, clockReading{response.Clock, began})
 			}
 			return response, uncertain, nil
 		}
-		uncertain = uncertain || changes && errors.Is(err, ErrUncertain)
-		if !errors.Is(err, ErrUnavailable) || wanted != nil && !peek(ctx, wanted) {
+		// The doubt lasts. An attempt whose answer was lost may take effect, however the later ones fail.
+		if hasEffect && errors.Is(err, ErrUncertain) {
+			uncertain = true
+		}
+		worthRepeating := errors.Is(err, ErrUnavailable) && (wanted == nil || peek(ctx, wanted))
+		if !worthRepeating {
 			return response, uncertain, withCertainty(err, uncertain)
 		}
-		if env.Now(ctx).Sub(began) >= request.Within && request.Within < attemptTimeoutsMax*s.timeout {
+		// A request that needs more than its first allowance would otherwise never succeed. For a
+		// proposal, sender.attempt replaces this value.
+		ranOutOfTime := env.Now(ctx).Sub(began) >= request.Within
+		if ranOutOfTime && request.Within < attemptTimeoutsMax*s.timeout {
 			request.Within *= 2
 		}
 		_ = env.Sleep(ctx, pause) // the loop checks ctx
-		if uncertain {            // only its answer can tell what has become of it
+
+		// Without a budget, a request is not refused for overload. Once it may have been applied, only
+		// its answer can tell what has become of it. Otherwise it has the time that its caller has left.
+		if uncertain {
 			request.Budget = 0
 		} else if request.Budget > 0 {
 			request.Budget = budgetUntil(ctx, began.Add(request.Budget))
 		}
 	}
+}
+
+// replacesBarrier reports whether the answer to a request does the job of the barrier in refreshClock. It must
+// come from a replica that has caught up. A Quorum client's queries do not count, because they do not refresh
+// the agreed time.
+func (s *sender) replacesBarrier(op wire.Op) bool {
+	return op == wire.Propose || op == wire.Barrier || (op == wire.Query && !s.quorum)
 }
 
 // attempt makes one attempt. That of a proposal gets its time from patience.
@@ -161,7 +179,10 @@ func (s *sender) propose(ctx context.Context, batch session.Batch, deadline time
 		return nil, fmt.Errorf("%w: the replica's answer is malformed", ErrUncertain)
 	case outcome.Verdict == session.KeyReused:
 		return nil, ErrKeyReused
-	case outcome.Verdict == session.Applied, outcome.Verdict == session.Expired && !uncertain:
+	case outcome.Verdict == session.Applied:
+		return outcome.Results, nil
+	case outcome.Verdict == session.Expired && !uncertain:
+		// No earlier attempt can have run. There are no results, so the caller sends all commands again.
 		return outcome.Results, nil
 	}
 	return nil, withCertainty(ErrSessionExpired, true)
