@@ -161,16 +161,26 @@ const (
 	skipMax        uint64 = 1 << 48
 )
 
-func (c *Config) validate() error {
-	c.Cluster, c.Timeout, c.CommandBytes = cmp.Or(c.Cluster, defaultCluster), cmp.Or(c.Timeout, time.Second), cmp.Or(c.CommandBytes, 1<<20)
+func (c *Config) setDefaults() {
+	c.Cluster = cmp.Or(c.Cluster, defaultCluster)
+	c.Timeout = cmp.Or(c.Timeout, time.Second)
+	c.CommandBytes = cmp.Or(c.CommandBytes, 1<<20)
 	c.KeysMax = cmp.Or(c.KeysMax, 1<<20)
 	if c.Protocol == nil {
 		c.Protocol = raft.Protocol()
 	}
-	switch name, traits := c.Protocol.Describe(); {
-	case max(c.Rules.Ready, c.Rules.Floor) > c.Rules.Limit(traits.Version):
-		return fmt.Errorf("%w: Rules asks for version %d, %s and the ceiling allow %d", ErrConfig, max(c.Rules.Ready, c.Rules.Floor), name, c.Rules.Limit(traits.Version))
-	case c.Node != nil && c.Dir+c.Listen != "":
+}
+
+// validate fills in the defaults, and returns an error for the first invalid setting.
+func (c *Config) validate() error {
+	c.setDefaults()
+	protocol, traits := c.Protocol.Describe()
+	rulesWanted := max(c.Rules.Ready, c.Rules.Floor)
+	rulesAllowed := c.Rules.Limit(traits.Version)
+	switch {
+	case rulesWanted > rulesAllowed:
+		return fmt.Errorf("%w: Rules asks for version %d, %s and the ceiling allow %d", ErrConfig, rulesWanted, protocol, rulesAllowed)
+	case c.Node != nil && (c.Dir != "" || c.Listen != ""):
 		return fmt.Errorf("%w: Node replaces Dir and Listen, which are %q and %q", ErrConfig, c.Dir, c.Listen)
 	case c.Node != nil && len(c.AlsoListen) > 0:
 		return fmt.Errorf("%w: Node replaces AlsoListen, which is %q", ErrConfig, c.AlsoListen)
@@ -189,16 +199,26 @@ func (c *Config) validate() error {
 	case len(c.Peers) > membersMax:
 		return fmt.Errorf("%w: Peers lists %d members, limit is %d", ErrConfig, len(c.Peers), membersMax)
 	}
-	c.Queries = slices.Clone(c.Queries)
-	for i, h := range c.Queries {
+	c.Queries = slices.Clone(c.Queries) // the replica keeps them, and the caller may reuse its slice
+	if err := checkQueries(c.Queries); err != nil {
+		return err
+	}
+	return cmp.Or(checkName("Cluster", c.Cluster), checkName("Group", c.Group), checkTimeout(c.Timeout))
+}
+
+// checkQueries returns an error unless each handler was made by Query.Handle or Query.HandleFrom, for types
+// that can be encoded, and is the only one of its name.
+func checkQueries(handlers []Handler) error {
+	for i, h := range handlers {
 		if h.err != nil {
 			return h.err
 		}
-		if h.bind == nil || slices.ContainsFunc(c.Queries[:i], func(o Handler) bool { return o.name == h.name }) {
+		repeated := slices.ContainsFunc(handlers[:i], func(earlier Handler) bool { return earlier.name == h.name })
+		if h.bind == nil || repeated {
 			return fmt.Errorf("%w: query %q must have exactly one handler", ErrConfig, h.name)
 		}
 	}
-	return cmp.Or(checkName("Cluster", c.Cluster), checkName("Group", c.Group), checkTimeout(c.Timeout))
+	return nil
 }
 
 func checkName(field, name string) error {

@@ -20,43 +20,67 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 	if err := g.reporter.connectTracers(s); err != nil {
 		return err
 	}
-	if err := g.applier.load(ctx); err != nil {
-		return fmt.Errorf("service: reading the state machine's records: %w", err)
-	}
-	if err := g.fitness.load(ctx); err != nil {
-		return err
-	}
-	id, stored, err := g.identity.open()
-	if err == nil {
-		err = g.admission.loadEarlierTypes(ctx, &id)
-	}
+	id, err := g.openState(ctx)
 	if err != nil {
-		return err
-	}
-	if stored || g.config.Restore == nil {
-		err = g.orderer.open(ctx, &id, nil)
-	} else {
-		err = g.backups.restore(ctx, &id)
-		g.applier.endImport(ctx, err == nil)
-	}
-	if err != nil {
-		return fromHost(err)
-	}
-	if !stored && !id.Joiner {
-		id.FirstFormat, id.FirstVersion = g.applier.supported.format, g.applier.supported.version
-		id.FirstIndex = g.applier.locked.sessions.Clock + 1
-		if g.traits.Log { // see activator.mustSkip
-			id.FirstIndex += id.Genesis.Skip
-		}
-	}
-	id.DiskMap = g.identity.sharedDiskMap()
-	if err := g.identity.change(ctx, func(stored *identity) { *stored = id }); err != nil {
 		return err
 	}
 	if m := g.applier.state.disk; m != nil {
 		m.quota.Store(&diskQuota{measure: g.quota.measure, guarded: g.quota.guarded})
 	}
 	defer g.quota.advance(ctx, guardRunning)
+	g.startTasks(s)
+	return g.awaitReplay(ctx, id, deadline)
+}
+
+// openState reads what the replica has stored, or else Config.Restore, and opens the orderer. It stores the
+// identity last, so that a first start which has failed is not taken for a finished one.
+func (g *group) openState(ctx context.Context) (identity, error) {
+	// The machine comes first, since a new identity is refused if the machine already has records.
+	if err := g.applier.load(ctx); err != nil {
+		return identity{}, fmt.Errorf("service: reading the state machine's records: %w", err)
+	}
+	if err := g.fitness.load(ctx); err != nil {
+		return identity{}, err
+	}
+	id, stored, err := g.identity.open()
+	if err != nil {
+		return identity{}, err
+	}
+	if err := g.admission.loadEarlierTypes(ctx, &id); err != nil {
+		return identity{}, err
+	}
+
+	// Config.Restore may stay set. At a later start, the backup would replace newer commands.
+	firstStart := !stored
+	if firstStart && g.config.Restore != nil {
+		err = g.backups.restore(ctx, &id)
+		g.applier.endImport(ctx, err == nil)
+	} else {
+		err = g.orderer.open(ctx, &id, nil)
+	}
+	if err != nil {
+		return identity{}, fromHost(err)
+	}
+	if firstStart && !id.Joiner {
+		g.noteFounding(&id)
+	}
+	id.DiskMap = g.identity.sharedDiskMap()
+	return id, g.identity.change(ctx, func(current *identity) { *current = id })
+}
+
+// noteFounding records the level with which this member founds the cluster, and the index of the first command.
+// Until that command, a quorum of the founders may activate their level; see rollout.founding.
+func (g *group) noteFounding(id *identity) {
+	id.FirstFormat = g.applier.supported.format
+	id.FirstVersion = g.applier.supported.version
+	id.FirstIndex = g.applier.locked.sessions.Clock + 1
+	if g.traits.Log { // the other protocols have skipped those indexes already; see rollout.mustSkip
+		id.FirstIndex += id.Genesis.Skip
+	}
+}
+
+// startTasks starts the tasks of all components. DESIGN.md says whose each is.
+func (g *group) startTasks(s *registry.Scope) {
 	s.Go("requests", func(ctx context.Context) error {
 		defer g.links.pool.Close(ctx)
 		return g.sender.run(ctx)
@@ -79,7 +103,6 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 		defer g.applier.discardUncommitted(ctx)
 		return g.orderer.run(ctx)
 	})
-	return g.awaitReplay(ctx, id, deadline)
 }
 
 // watchStores stops the replica when a store that it needs has failed.
@@ -92,37 +115,54 @@ func (g *group) watchStores(s *registry.Scope) {
 
 // awaitReplay waits until the machine has what it had applied before. A replica that can serve meanwhile goes
 // on with that in the background if Open would miss its deadline, or if one Apply or Commit does not return:
-// it may wait for a task that starts after Open.
+// it may wait for a task that starts after Open (TestOpenLeavesABlockedReplayToTheBackground).
 func (g *group) awaitReplay(ctx context.Context, id identity, deadline time.Time) error {
-	hostStarted := func(tx *stm.Tx) bool {
-		h := g.view.host.Get(tx)
-		return h != nil && h.Members(tx) != nil
-	}
-	replayed := func(tx *stm.Tx) bool {
-		if g.traits.Log {
-			h := g.view.host.Get(tx)
-			return h != nil && !h.Status(tx).Log.Replaying
-		}
-		needsPeers := id.Joiner && len(id.Genesis.Founders) == 0 || g.orderer.lacksSeed(tx)
-		return needsPeers || hostStarted(tx)
-	}
+	// Open needs some time to return: a quarter of what is left, and at most a timeout.
 	latest := deadline.Add(-min(budgetUntil(ctx, deadline)/4, g.config.Timeout))
-	blocked := 0 // timeouts
-	over := func(tx *stm.Tx) bool {
-		impatient := blocked >= stuckTimeouts || !deadline.IsZero() && env.Reached(tx, latest)
-		return replayed(tx) || impatient && (id.Joiner || hostStarted(tx))
+	blockedTimeouts := 0
+	mayReturn := func(tx *stm.Tx) bool {
+		impatient := blockedTimeouts >= stuckTimeouts || (!deadline.IsZero() && env.Reached(tx, latest))
+		if g.replayIsOver(tx, &id) {
+			return true
+		}
+		// A founder refuses every request until its host knows the members, so it keeps waiting for that.
+		// Open does not promise that a joiner serves.
+		return impatient && (id.Joiner || g.hostKnowsMembers(tx))
 	}
-	for !peek(ctx, over) {
+	for !peek(ctx, mayReturn) {
 		call := g.applier.calls.Load()
-		if err := awaitFor(ctx, g.config.Timeout, over); err != nil {
+		if err := awaitFor(ctx, g.config.Timeout, mayReturn); err != nil {
 			return err
 		}
-		blocked++
-		if call%2 == 0 || call != g.applier.calls.Load() {
-			blocked = 0
+		// The count is odd during an Apply or a Commit. A long replay that advances is not blocked.
+		withinSameCall := call%2 == 1 && call == g.applier.calls.Load()
+		if withinSameCall {
+			blockedTimeouts++
+		} else {
+			blockedTimeouts = 0
 		}
 	}
 	return nil
+}
+
+// replayIsOver reports whether the machine has all that this replica can apply without its peers.
+func (g *group) replayIsOver(tx *stm.Tx, id *identity) bool {
+	if g.traits.Log {
+		h := g.view.host.Get(tx)
+		return h != nil && !h.Status(tx).Log.Replaying
+	}
+	// A joiner gets the genesis and the first backup from its peers. They may be down, or may not have
+	// added it yet, so Open must not wait for them.
+	lacksGenesis := id.Joiner && len(id.Genesis.Founders) == 0
+	if lacksGenesis || g.orderer.lacksSeed(tx) {
+		return true
+	}
+	return g.hostKnowsMembers(tx) // it does once it has reached its stored tip
+}
+
+func (g *group) hostKnowsMembers(tx *stm.Tx) bool {
+	h := g.view.host.Get(tx)
+	return h != nil && h.Members(tx) != nil
 }
 
 // leave precedes an orderly stop. A Durable machine may finish its transaction, or the stop would be a crash.

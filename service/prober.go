@@ -72,62 +72,90 @@ type prober struct {
 
 func (pr *prober) run(ctx context.Context) error { return forEach(ctx, pr.view.peerIDs, pr.probe) }
 
-// probe pings a peer once per timeout, and as soon as it connects or this replica joins.
+// probe pings a peer once per timeout, and as soon as it connects, disconnects or this replica joins. It
+// publishes each result, and then acts on it. It returns when ctx ends, or with an error of the store.
 func (pr *prober) probe(ctx context.Context, peer ID) error {
-	edit := func(change func(map[ID]probe)) {
-		update(ctx, func(tx *stm.Tx) {
-			probes := maps.Clone(pr.view.probes.Get(tx))
-			change(probes)
-			pr.view.probes.Set(tx, probes)
-		})
-	}
-	defer edit(func(probes map[ID]probe) { delete(probes, peer) })
+	defer pr.editProbes(ctx, func(probes map[ID]probe) { delete(probes, peer) })
 	connected := func(tx *stm.Tx) bool { return slices.Contains(pr.config.Node.config.Network.Connected(tx), peer) }
+	var last probe
 	steady := false // see followCopy
 	resumptions := pr.resumptions.Load()
-	for p := (probe{}); ctx.Err() == nil; {
-		was, height, joined := peek(ctx, connected), peek(ctx, pr.view.height), peek(ctx, pr.view.joined)
-		if !joined { // refusals before this replica has joined do not disown it
-			p.failures = 0
+	for ctx.Err() == nil {
+		wasConnected := peek(ctx, connected)
+		height := peek(ctx, pr.view.height)
+		hadJoined := peek(ctx, pr.view.joined)
+
+		// The members refuse a joiner until they have added it. Those refusals must not add up to
+		// clusterView.disowned once it has joined (TestJoinerThatHasWaitedServesAtOnce).
+		if !hadJoined {
+			last.failures = 0
 		}
-		if answer, err := pr.ping(ctx, peer, p.patience(pr.config.Timeout)); err != nil {
-			if errors.Is(err, ErrUnavailable) != errors.Is(p.err, ErrUnavailable) {
-				p.failures = 0
-			}
-			if p.err == nil {
-				p.failingSince = env.Now(ctx)
-			}
-			p.err, p.failures = err, p.failures+1
-		} else {
-			if answer.applied == p.applied && p.err == nil {
-				answer.idle = min(p.idle+1, quietPings)
-			}
-			answer.lag = p.lag.after(answer, peek(ctx, pr.view.height), lagTimeouts*pr.config.Timeout)
-			p = answer
-			p.ahead = int64(p.applied - height)
-		}
-		edit(func(probes map[ID]probe) { probes[peer] = p })
-		if errors.Is(p.err, ErrFenced) && peek(ctx, pr.view.fenceReported) {
+		last = pr.pingAfter(ctx, peer, last, height)
+		pr.editProbes(ctx, func(probes map[ID]probe) { probes[peer] = last })
+
+		// A fence is for good, so one peer's word is not enough unless it is certainly a correct voter's.
+		if errors.Is(last.err, ErrFenced) && peek(ctx, pr.view.fenceReported) {
 			if err := pr.identity.fence(ctx); err != nil {
 				return err
 			}
 		}
-		if now := pr.resumptions.Load(); now != resumptions {
-			steady, resumptions = true, now
+
+		// A member that has kept its quorum is not suspended by a trial restore under the peer's key
+		// (TestTrialRestoreLeavesAQuorumServing). Nor is one that resumeBesideQuorum has just resumed.
+		if count := pr.resumptions.Load(); count != resumptions {
+			resumptions = count
+			steady = true
 		}
-		steady = p.err == nil || steady && len(peek(ctx, pr.view.lostQuorum)) == 0
-		if err := pr.followCopy(ctx, peer, p, steady); err != nil {
+		steady = last.err == nil || (steady && len(peek(ctx, pr.view.lostQuorum)) == 0)
+		if err := pr.followCopy(ctx, peer, last, steady); err != nil {
 			return err
 		}
-		if err := pr.followRival(ctx, peer, p, p.patience(pr.config.Timeout)); err != nil {
+		if err := pr.followRival(ctx, peer, last, last.patience(pr.config.Timeout)); err != nil {
 			return err
 		}
-		if err := pr.vouchers.afterPing(ctx, peer, p); err != nil {
+		if err := pr.vouchers.afterPing(ctx, peer, last); err != nil {
 			return err
 		}
-		pr.pause(ctx, p, func(tx *stm.Tx) bool { return connected(tx) != was || !joined && pr.view.joined(tx) })
+		pr.pause(ctx, last, func(tx *stm.Tx) bool {
+			return connected(tx) != wasConnected || (!hadJoined && pr.view.joined(tx))
+		})
 	}
 	return ctx.Err()
+}
+
+// pingAfter pings a peer, and returns the probe that follows last. height is this replica's before the ping.
+// After a failure, the probe keeps what the last answer has shown.
+func (pr *prober) pingAfter(ctx context.Context, peer ID, last probe, height uint64) probe {
+	answer, err := pr.ping(ctx, peer, last.patience(pr.config.Timeout))
+	if err != nil {
+		// Silence and refusals are counted apart. Otherwise a single refusal after an outage would pass
+		// for the several in a row that clusterView.disowned requires.
+		sameKind := errors.Is(err, ErrUnavailable) == errors.Is(last.err, ErrUnavailable)
+		if !sameKind {
+			last.failures = 0
+		}
+		if last.err == nil {
+			last.failingSince = env.Now(ctx)
+		}
+		last.err = err
+		last.failures++
+		return last
+	}
+	if answer.applied == last.applied && last.err == nil { // see quiet
+		answer.idle = min(last.idle+1, quietPings)
+	}
+	answer.lag = last.lag.after(answer, peek(ctx, pr.view.height), lagTimeouts*pr.config.Timeout)
+	answer.ahead = int64(answer.applied - height)
+	return answer
+}
+
+// editProbes publishes a changed copy of clusterView.probes, since readers share the map.
+func (pr *prober) editProbes(ctx context.Context, change func(map[ID]probe)) {
+	update(ctx, func(tx *stm.Tx) {
+		probes := maps.Clone(pr.view.probes.Get(tx))
+		change(probes)
+		pr.view.probes.Set(tx, probes)
+	})
 }
 
 // errNotReady marks the ping of a replica that runs, but is starting or has not joined yet.
