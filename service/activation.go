@@ -34,7 +34,8 @@ type activationOrderer interface {
 
 // beforeCommand makes the activation of a new cluster, and the checks of its founders, precede its first command.
 func (a *activator) beforeCommand(ctx context.Context) error {
-	if err := a.attempt(ctx, func(tx *stm.Tx) bool { return a.behind(tx) && a.founding(tx) || a.mustSkip(tx) }); err != nil {
+	due := func(tx *stm.Tx) bool { return (a.behind(tx) && a.founding(tx)) || a.mustSkip(tx) }
+	if err := a.attempt(ctx, due); err != nil {
 		return err
 	}
 	if err := a.prober.checkRivals(ctx); err != nil {

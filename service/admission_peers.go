@@ -38,38 +38,54 @@ type panel struct {
 	vetoes    int  // how many refusals count
 }
 
-// panel gives a single member of a Byzantine cluster a veto only if this one is being upgraded, and cannot
-// tell that the earlier builds decode the batch. Otherwise a faulty member could stop all writes by
-// announcing another build.
+// panel returns the members to ask about a batch, and how many of them it takes to refuse it. It is empty in
+// the usual case, in which all run this member's build.
 func (a *admission) panel(tx *stm.Tx, batch session.Batch) panel {
 	p := panel{vetoes: 1}
-	upgrading := a.identity.get(tx).Build != a.build.digest || a.activator.behind(tx)
-	if upgrading && a.traits.Byzantine {
-		upgrading = !a.history.suitsAll(tx, batch)
-	}
-	if !upgrading && !a.mixed(tx) {
+	doubtful := a.doubtsEarlierBuilds(tx, batch)
+	if !doubtful && !a.mixed(tx) {
 		return p
 	}
 	members := a.view.members(tx)
-	if !upgrading && a.traits.Byzantine {
+	if a.traits.Byzantine && !doubtful {
+		// The refusals must include a correct voter's. Otherwise a faulty member could stop all writes by
+		// announcing another build (TestOneVoterCannotVetoARollout).
 		members = votersOf(members)
 		p.vetoes = a.witnesses(len(members))
 	}
 	for _, m := range members {
-		switch last, probed := a.view.probes.Get(tx)[m.ID]; {
-		case probed && last.err == nil:
-			if last.supported.sparse() && !a.alike(last.announcement) {
+		last, probed := a.view.probes.Get(tx)[m.ID]
+		if probed && last.err == nil {
+			knowsDecode := last.supported.sparse() // a release of format 1 has no wire.Decode
+			if knowsDecode && !a.alike(last.announcement) {
 				p.differing = append(p.differing, m.ID)
 			}
-		case !upgrading || !slices.Contains(a.config.Node.config.Network.Connected(tx), m.ID):
-		case !probed || errors.Is(last.err, errNotReady):
+			continue
+		}
+		// Its build is unknown. If it has just started, it may be an earlier one, and can already answer. A member
+		// that is down must not hold up writes, and checkEarlierTypes stands in for it.
+		justStarted := !probed || errors.Is(last.err, errNotReady)
+		if doubtful && slices.Contains(a.config.Node.config.Network.Connected(tx), m.ID) && justStarted {
 			p.starting = append(p.starting, m.ID)
 		}
 	}
 	return p
 }
 
-// consult has the members with other builds decode a batch, and compares what they read.
+// doubtsEarlierBuilds reports whether others may still run an earlier build, and each must have a veto on a batch.
+func (a *admission) doubtsEarlierBuilds(tx *stm.Tx, batch session.Batch) bool {
+	// This member has not yet seen all others announce its build, or its version is not active yet.
+	upgrading := a.identity.get(tx).Build != a.build.digest || a.activator.behind(tx)
+	if upgrading && a.traits.Byzantine {
+		// A faulty member can make an upgrade last. So there is a veto only if the stored command types cannot
+		// show that the batch fits (TestLastOldMemberRefusesWhatOnlyItCanJudge).
+		return !a.history.suitsAll(tx, batch)
+	}
+	return upgrading
+}
+
+// consult has the members with other builds decode a batch, and compares what they read. The error matches
+// ErrUnavailable if the objections reach panel.vetoes only with those of members that have not answered.
 func (a *admission) consult(ctx context.Context, request wire.Request, batch session.Batch) error {
 	p := peek(ctx, func(tx *stm.Tx) panel { return a.panel(tx, batch) })
 	asked := slices.Concat(p.differing, p.starting)
@@ -81,18 +97,11 @@ func (a *admission) consult(ctx context.Context, request wire.Request, batch ses
 		return slices.DeleteFunc(slices.Clone(verdicts), func(err error) bool { return err == nil })
 	}
 	passed := func(_ *stm.Tx, verdicts []error) bool { // whatever the others say, so a silent one delays nothing
-		return len(withoutConsent(verdicts))+len(asked)-len(verdicts) < p.vetoes
+		outstanding := len(asked) - len(verdicts)
+		return len(withoutConsent(verdicts))+outstanding < p.vetoes
 	}
 	objections := withoutConsent(gather(ctx, asked, passed, func(ctx context.Context, peer ID) (error, bool) {
-		switch response, err := a.ask(ctx, peer, request); {
-		case errors.Is(err, ErrRejected):
-			return marked(fmt.Errorf("%v (reported by %s)", err, peer), ErrUnknownCommand), true
-		case err != nil && slices.Contains(p.differing, peer):
-			return unavailable("%s runs another build, and has not said whether it can decode the command: %v", peer, err), true
-		case err == nil && !bytes.Equal(response.Body, want):
-			return fmt.Errorf("%w: %s and %s read it differently", ErrUnknownCommand, peer, a.self), true
-		}
-		return nil, true
+		return a.objection(ctx, peer, request, want, slices.Contains(p.differing, peer)), true
 	}))
 	if ctx.Err() != nil || len(objections) < p.vetoes {
 		return marked(ctx.Err(), ErrUnavailable)
@@ -102,6 +111,20 @@ func (a *admission) consult(ctx context.Context, request wire.Request, batch ses
 		return refusals[0]
 	}
 	return objections[slices.IndexFunc(objections, isSilence)]
+}
+
+// objection returns nil if a peer reads a proposal as the batch whose digest is want. A failed call is an
+// objection only if the peer must answer.
+func (a *admission) objection(ctx context.Context, peer ID, proposal wire.Request, want []byte, mustAnswer bool) error {
+	switch response, err := a.ask(ctx, peer, proposal); {
+	case errors.Is(err, ErrRejected):
+		return marked(fmt.Errorf("%v (reported by %s)", err, peer), ErrUnknownCommand)
+	case err != nil && mustAnswer:
+		return unavailable("%s runs another build, and has not said whether it can decode the command: %v", peer, err)
+	case err == nil && !bytes.Equal(response.Body, want):
+		return fmt.Errorf("%w: %s and %s read it differently", ErrUnknownCommand, peer, a.self)
+	}
+	return nil
 }
 
 // ask has another member decode a proposal.
@@ -135,7 +158,10 @@ func (a *admission) confirmed(ctx context.Context, proposal wire.Request, skip f
 	}
 	enough := func(_ *stm.Tx, readers []ID) bool { return len(readers) >= witnesses }
 	return enough(nil, gather(ctx, others, enough, func(ctx context.Context, peer ID) (ID, bool) {
-		_ = awaitFor(ctx, a.config.Timeout, func(tx *stm.Tx) bool { _, current := a.announcer.announced(tx, peer); return current }) // after a start
+		_ = awaitFor(ctx, a.config.Timeout, func(tx *stm.Tx) bool { // after a start, the first ping
+			_, current := a.announcer.announced(tx, peer)
+			return current
+		})
 		_, err := a.ask(ctx, peer, proposal)
 		return peer, err == nil
 	}))
@@ -143,7 +169,7 @@ func (a *admission) confirmed(ctx context.Context, proposal wire.Request, skip f
 
 // alike reports whether another member admits the same commands as this one.
 func (a *admission) alike(other announcement) bool {
-	return other.build == a.build.digest || a.build.decoding != 0 && other.decoding == a.build.decoding
+	return other.build == a.build.digest || (a.build.decoding != 0 && other.decoding == a.build.decoding)
 }
 
 func (a *admission) sameBuild(tx *stm.Tx, id ID) bool {
