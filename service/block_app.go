@@ -91,6 +91,7 @@ func (a *blockApp) Merge(ctx context.Context, payloads [][]byte) (merged []byte,
 	return merged, nil
 }
 
+// Apply executes a decided block, and returns the digest of all results and the next voters.
 func (a *blockApp) Apply(ctx context.Context, d consensus.Decided) (outcome consensus.Outcome, err error) {
 	err = a.applier.lock.change(ctx, func(ctx context.Context) error {
 		switch at := a.applier.locked.index; {
@@ -107,68 +108,114 @@ func (a *blockApp) Apply(ctx context.Context, d consensus.Decided) (outcome cons
 	return outcome, err
 }
 
+// applyPayload executes the items of a block, commits their effects, and then answers the requests that wait
+// for them. TestDecisionsAreSyncedWhereTheyCouldNotBeRepeated shows its two syncs.
 func (a *blockApp) applyPayload(ctx context.Context, d consensus.Decided) error {
 	if err := a.seeder.plantSeed(ctx); err != nil {
 		return err
 	}
-	if a.applier.durable != nil { // its store may be another, and must not get ahead of the decisions
-		if err := newBatchWriter(a.store).flush(ctx, store.Durable); err != nil {
+	// A Durable machine may have another store than the decisions. If it were ahead of them after a
+	// crash, Apply would stop the replica with ErrDataLost.
+	if a.applier.durable != nil {
+		if err := a.syncDecisions(ctx); err != nil {
 			return err
 		}
 	}
-	items, _ := splitItems(d.Payload, math.MaxInt) // a protocol may decide what it has not validated
-	hashes, results := make([]chain.Hash, len(items)), make([][]byte, len(items))
-	members, changed, digest := a.roster.membership.Load(ctx), false, sha256.New()
-	digest.Write(a.results[:])
-	for n, raw := range items {
-		var err error
-		switch hashes[n] = chain.HashOf(raw); raw[0] {
-		case batchItem:
-			results[n], err = a.applyBatch(ctx, raw[itemHeadBytes:])
-		case barrierItem:
-			results[n], err = a.attestations.applyAttestation(ctx, d.Height, members.Members, raw[itemHeadBytes:])
-		case approvalItem:
-			members, results[n] = a.roster.applyApproval(members, raw[itemHeadBytes:])
-			changed = true
-		}
-		if err != nil {
-			return err
-		}
-		digest.Write(results[n])
+	block, err := a.executeItems(ctx, d)
+	if err != nil {
+		return err
 	}
-	if members.Version != a.roster.membership.Load(ctx).Version { // the former voters may not be there to decide it again
-		if err := newBatchWriter(a.store).flush(ctx, store.Durable); err != nil {
+	// After a change of members, the former voters may not be there to decide a lost block again.
+	completesChange := block.members.Version != a.roster.membership.Load(ctx).Version
+	if completesChange {
+		if err := a.syncDecisions(ctx); err != nil {
 			return err
 		}
 	}
-	a.results = chain.Hash(digest.Sum(nil))
-	encoded, err := chain.Marshal(members)
+	a.results = block.digest
+	encoded, err := chain.Marshal(block.members)
 	if err != nil {
 		return err
 	}
 	if err := a.applier.commitBlock(ctx, d.Height, slices.Concat(a.results[:], encoded)); err != nil {
 		return err
 	}
-	a.answerReads(ctx, items, hashes, results)
-	update(ctx, func(tx *stm.Tx) {
-		if changed {
-			a.roster.publish(tx, members)
-		}
-		for n, hash := range hashes {
-			a.pending.finish(tx, hash, proposalOutcome{result: results[n]})
-		}
-		a.pending.expire(tx)
-		if changed {
-			a.pending.keepOnly(tx, members.Members)
-		}
-	})
+	a.answerReads(ctx, block.items, block.hashes, block.results)
+	update(ctx, func(tx *stm.Tx) { a.finishItems(tx, block) })
 	return nil
 }
 
-// loadExtra reads the orderer's part of the replicated state.
+// syncDecisions makes all that the host has written to the node's store durable.
+func (a *blockApp) syncDecisions(ctx context.Context) error {
+	return newBatchWriter(a.store).flush(ctx, store.Durable)
+}
+
+// executedBlock is what the items of a block have produced.
+type executedBlock struct {
+	items   [][]byte
+	hashes  []chain.Hash // of each item
+	results [][]byte     // likewise
+	digest  chain.Hash   // the next value of blockApp.results
+
+	members     membership // after the block
+	hasApproval bool       // otherwise the members are unchanged
+}
+
+// executeItems runs the items of a block in order. It commits nothing.
+func (a *blockApp) executeItems(ctx context.Context, d consensus.Decided) (executedBlock, error) {
+	// A protocol may decide what it has not validated, so a malformed payload counts as empty. Merge joins
+	// several payloads, so the limit on the items of one does not apply.
+	items, _ := splitItems(d.Payload, math.MaxInt)
+	block := executedBlock{
+		items:   items,
+		hashes:  make([]chain.Hash, len(items)),
+		results: make([][]byte, len(items)),
+		members: a.roster.membership.Load(ctx),
+	}
+	digest := sha256.New()
+	digest.Write(a.results[:])
+	for n, raw := range items {
+		block.hashes[n] = chain.HashOf(raw)
+		var err error
+		switch kind, body := raw[0], raw[itemHeadBytes:]; kind {
+		case batchItem:
+			block.results[n], err = a.applyBatch(ctx, body)
+		case barrierItem:
+			block.results[n], err = a.attestations.applyAttestation(ctx, d.Height, block.members.Members, body)
+		case approvalItem:
+			block.members, block.results[n] = a.roster.applyApproval(block.members, body)
+			block.hasApproval = true
+		}
+		if err != nil {
+			return executedBlock{}, err
+		}
+		digest.Write(block.results[n])
+	}
+	block.digest = chain.Hash(digest.Sum(nil))
+	return block, nil
+}
+
+// finishItems publishes the members after a committed block, answers its items, and drops the pending ones
+// that have expired or that a removed member has offered.
+func (a *blockApp) finishItems(tx *stm.Tx, block executedBlock) {
+	if block.hasApproval {
+		a.roster.publish(tx, block.members)
+	}
+	for n, hash := range block.hashes {
+		a.pending.finish(tx, hash, proposalOutcome{result: block.results[n]})
+	}
+	a.pending.expire(tx)
+	if block.hasApproval {
+		a.pending.keepOnly(tx, block.members.Members)
+	}
+}
+
+// loadExtra reads the orderer's part of the replicated state: the digest of results, and then the members.
 func (a *blockApp) loadExtra(ctx context.Context) error {
 	var members membership
-	if err := chain.Unmarshal(a.applier.locked.extra[copy(a.results[:], a.applier.locked.extra):], &members); err != nil {
+	extra := a.applier.locked.extra
+	digestBytes := copy(a.results[:], extra)
+	if err := chain.Unmarshal(extra[digestBytes:], &members); err != nil {
 		return fmt.Errorf("%w: the state has no members of a %s cluster: %w", ErrOtherCluster, a.protocol, err)
 	}
 	update(ctx, func(tx *stm.Tx) { a.roster.publish(tx, members) })

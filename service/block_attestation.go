@@ -88,17 +88,25 @@ type attestationKeeper struct {
 // justifies reports whether a correct voter has seen all members support the target, or a quorum of
 // founders supports it before the first command. commands is the index of the last one.
 func (k *attestationKeeper) justifies(att attestation, voters int, commands uint64) bool {
-	return att.target.sparse() && (att.count(func(s statement) bool { return s.ready.covers(att.target) }) >= k.witnesses(voters) ||
-		att.count(func(s statement) bool { return s.supported.covers(att.target) && commands < s.first }) >= k.quorum(voters))
+	if !att.target.sparse() { // format 1 needs no activation, and a zero target only tells the time
+		return false
+	}
+	sawAllReady := func(s statement) bool { return s.ready.covers(att.target) }
+	foundsAtTarget := func(s statement) bool { return s.supported.covers(att.target) && commands < s.first }
+	return att.count(sawAllReady) >= k.witnesses(voters) || att.count(foundsAtTarget) >= k.quorum(voters)
 }
 
 // applyAttestation returns a result only for an activation. A member that has missed it therefore
 // disagrees on the digest of results, and stops.
-func (k *attestationKeeper) applyAttestation(ctx context.Context, height uint64, members []Member, raw []byte) ([]byte, error) {
+func (k *attestationKeeper) applyAttestation(
+	ctx context.Context, height uint64, members []Member, raw []byte,
+) ([]byte, error) {
 	if len(raw) == 0 {
 		return nil, nil
 	}
-	a, voters, signer := k.applier, votersOf(members), k.signer.Load(ctx)
+	a := k.applier
+	voters := votersOf(members)
+	signer := k.signer.Load(ctx)
 	att, ok := decodeAttestation(raw, voters)
 	if !ok {
 		k.applyConsents(ctx, voters, raw)
@@ -106,7 +114,12 @@ func (k *attestationKeeper) applyAttestation(ctx context.Context, height uint64,
 	}
 	stamp := att.stamp(k.witnesses(len(voters)))
 	activates := !a.locked.level.covers(att.target) && k.justifies(att, len(voters), a.locked.sessions.Clock)
-	if useful := activates || a.locked.level.sparse() && stamp > a.locked.now; !useful || att.count(signer.valid) < len(att.statements) {
+	advancesTime := a.locked.level.sparse() && stamp > a.locked.now // format 1 has no agreed time
+	if !activates && !advancesTime {
+		return nil, nil
+	}
+	// The checks above have counted every statement, so all must be genuine (TestFaultyMemberCannotStopTheOthers).
+	if att.count(signer.valid) < len(att.statements) {
 		return nil, nil
 	}
 	a.advanceTime(stamp)

@@ -19,8 +19,12 @@ func (k *attestationKeeper) recentClock(ctx context.Context) (clockItem, error) 
 	if !k.applier.active.Load(ctx).sparse() {
 		return clockItem{}, nil
 	}
-	err := awaitFor(ctx, k.config.Timeout, func(tx *stm.Tx) bool { return k.provableTime(tx) > 0 }) // after a start, the first pings
-	if err == nil && peek(ctx, k.clockIsStale) {                                                    // a faulty proposer could leave out the item, or put it after the batch
+	// After a start, the voters' statements arrive with the first pings.
+	err := awaitFor(ctx, k.config.Timeout, func(tx *stm.Tx) bool { return k.provableTime(tx) > 0 })
+
+	// A faulty proposer could leave out the item, or put it after the batch. So a stale time is first refreshed
+	// by a barrier (TestProposerCannotBackdateACommand).
+	if err == nil && peek(ctx, k.clockIsStale) {
 		err = withCertainty(k.barriers.wait(ctx, longestAttempt(k.config.Timeout, 0)), false)
 	}
 	if err != nil || !peek(ctx, func(tx *stm.Tx) bool { return k.submitter.advancesClock(tx, k.provableTime(tx)) }) {
@@ -55,7 +59,8 @@ func (k *attestationKeeper) clockIsStale(tx *stm.Tx) bool {
 
 // provableTime returns the time that clockAttestation would prove, or 0. It signs nothing.
 func (k *attestationKeeper) provableTime(tx *stm.Tx) uint64 {
-	att, witnesses := k.latestStatements(tx, statement{author: k.self, stamp: k.announcer.announcedTime(tx), signature: []byte{0}})
+	own := statement{author: k.self, stamp: k.announcer.announcedTime(tx), signature: []byte{0}}
+	att, witnesses := k.latestStatements(tx, own)
 	return att.stamp(witnesses)
 }
 

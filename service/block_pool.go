@@ -87,12 +87,14 @@ func newItemPool(offered *stm.Var[offers]) *itemPool {
 	return &itemPool{stm.NewVar(poolState{}).Label("service items"), offered}
 }
 
-// add reports false if the item's origin has used up its room.
+// add reports false if the item's origin has used up its room. It ignores an item that is pending or was
+// recently applied, and reports true for it.
 func (p *itemPool) add(tx *stm.Tx, i *item) bool {
 	s := p.state.Get(tx)
 	_, pending := s.places.Get(i.hash)
 	_, applied := s.recent[0].Get(i.hash)
-	if _, earlier := s.recent[1].Get(i.hash); pending || applied || earlier {
+	_, appliedEarlier := s.recent[1].Get(i.hash)
+	if pending || applied || appliedEarlier {
 		return true
 	}
 	used, _ := s.bytes.Get(i.origin)

@@ -47,8 +47,14 @@ func (r *blockRoster) replaying(tx *stm.Tx) bool {
 	return len(r.identity.get(tx).Genesis.Founders) > 0
 }
 
+// members returns nil until this replica has joined, and while the membership is a former one. A replica that
+// was removed has joined too, so that clusterView.standing can report its removal.
 func (r *blockRoster) members(tx *stm.Tx) []Member {
-	if m := r.membership.Get(tx); !r.replaying(tx) && !r.returning.Get(tx) && (hasMember(m.Members, r.self) || slices.Contains(m.Departed, r.self)) {
+	m := r.membership.Get(tx)
+	if r.replaying(tx) || r.returning.Get(tx) {
+		return nil
+	}
+	if hasMember(m.Members, r.self) || slices.Contains(m.Departed, r.self) {
 		return m.Members
 	}
 	return nil
@@ -88,25 +94,41 @@ func (r *blockRoster) lacks(m membership, change chain.Hash) (approvals, confirm
 
 // applyApproval returns the next membership. The result is empty if the approval is invalid or outdated.
 func (r *blockRoster) applyApproval(m membership, raw []byte) (membership, []byte) {
-	var a approval
-	if len(raw) > approvalBytesMax || chain.Unmarshal(raw, &a) != nil || !hasMember(votersOf(m.Members), a.Voter) ||
-		a.Version != m.Version || a.Serial != m.Approvals[a.Voter].Serial+1 {
+	a, change, ok := r.checkApproval(m, raw)
+	if !ok {
 		return m, nil
 	}
-	change, content, err := a.digests()
-	key, keyErr := publicKeyOf(a.Voter)
-	if err != nil || keyErr != nil || r.approvalDomain().Verify(key, content, a.Signature) != nil || m.check(a.Change, r.applier.locked.level) != nil {
-		return m, nil
-	}
-	m.Approvals = maps.Collect(maps.All(m.Approvals))
+	m.Approvals = maps.Collect(maps.All(m.Approvals)) // a membership is immutable
 	m.Approvals[a.Voter] = stance{a.Serial, change, a.CaughtUp}
 	switch approvals, confirmations := r.lacks(m, change); {
-	case change == chain.Hash{}:
+	case change == chain.Hash{}: // a withdrawal
 	case confirmations == 0:
 		departed := slices.Concat(m.Departed, a.Change.Remove)
-		m = membership{Version: m.Version + 1, Members: a.Change.after(m.Members), Departed: departed[max(len(departed)-membersMax, 0):]}
+		departed = departed[max(len(departed)-membersMax, 0):]
+		m = membership{Version: m.Version + 1, Members: a.Change.after(m.Members), Departed: departed}
 	case approvals == 0:
 		m.Members = m.withLearners(a.Change)
 	}
 	return m, []byte{1}
+}
+
+// checkApproval decodes an approval, and returns the hash of its change. It reports whether a voter has signed
+// it as its next one, for a change that can be made.
+func (r *blockRoster) checkApproval(m membership, raw []byte) (a approval, change chain.Hash, ok bool) {
+	if len(raw) > approvalBytesMax || chain.Unmarshal(raw, &a) != nil || !hasMember(votersOf(m.Members), a.Voter) {
+		return a, change, false
+	}
+	// A faulty member could otherwise replay an approval that its voter has withdrawn
+	// (TestAbandonedApprovalIsWithdrawnForGood).
+	isNext := a.Version == m.Version && a.Serial == m.Approvals[a.Voter].Serial+1
+	if !isNext {
+		return a, change, false
+	}
+	change, content, err := a.digests()
+	key, keyErr := publicKeyOf(a.Voter)
+	if err != nil || keyErr != nil || r.approvalDomain().Verify(key, content, a.Signature) != nil {
+		return a, change, false
+	}
+	// The voter may be faulty, and sign anything (TestSignedApprovalOfABadChangeIsIgnored).
+	return a, change, m.check(a.Change, r.applier.locked.level) == nil
 }

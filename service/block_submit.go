@@ -38,6 +38,8 @@ func (s *submitter) ownItem(ctx context.Context, kind byte, body []byte) *item {
 	return newItem(slices.Concat([]byte{kind}, nonce(ctx), body), s.self, env.Now(ctx).Add(s.itemLifetime(len(body))))
 }
 
+// decideAfter puts an item into the pool, behind the clock item if that is still of use, and waits until this
+// replica has applied it. Once the item is in the pool, every error matches ErrUncertain.
 func (s *submitter) decideAfter(ctx context.Context, clock clockItem, item *item) ([]byte, error) {
 	item.outcome = stm.NewVar[*proposalOutcome](nil)
 	ended := func(tx *stm.Tx) error {
@@ -48,8 +50,12 @@ func (s *submitter) decideAfter(ctx context.Context, clock clockItem, item *item
 	}
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
 		s.offerClock(tx, clock)
-		if err := ended(tx); err != nil || s.view.members(tx) != nil && s.pending.add(tx, item) {
+		if err := ended(tx); err != nil {
 			return err
+		}
+		// It waits until this replica has joined, and has room for the item.
+		if s.view.members(tx) != nil && s.pending.add(tx, item) {
+			return nil
 		}
 		return stm.ErrRetry
 	})
@@ -68,7 +74,9 @@ func (s *submitter) decideAfter(ctx context.Context, clock clockItem, item *item
 
 // decideShared is decide for an item that all replicas make from the client's nonce, so that it is
 // ordered once. The item outlives the call, for the host's request timeouts.
-func (s *submitter) decideShared(ctx context.Context, clock clockItem, kind byte, shared, body []byte, read func(context.Context) ([]byte, error)) ([]byte, error) {
+func (s *submitter) decideShared(
+	ctx context.Context, clock clockItem, kind byte, shared, body []byte, read func(context.Context) ([]byte, error),
+) ([]byte, error) {
 	if len(shared) != nonceBytes {
 		return nil, fmt.Errorf("%w: a nonce of %d bytes instead of %d", ErrInvalid, len(shared), nonceBytes)
 	}
@@ -76,17 +84,23 @@ func (s *submitter) decideShared(ctx context.Context, clock clockItem, kind byte
 		clock.origin = clientOrigin // the proposer has its own
 	}
 	outcome := stm.NewVar[*proposalOutcome](nil)
-	first := clientOrigin
+	origin := clientOrigin
 	if b, _ := session.DecodeBatch(body); b.Admitted && b.Keyed && peek(ctx, s.admission.mixed) {
-		first = s.self // the proposer's item may have another retention
+		origin = s.self // so that it is offered, since the proposer's item may have another retention
 	}
-	for origin, added := first, false; !added; origin, shared = s.self, nonce(ctx) { // it came too late, and gets an item of its own
+	for added := false; !added; {
 		i := newItem(slices.Concat([]byte{kind}, shared, body), origin, env.Now(ctx).Add(s.itemLifetime(len(body))))
 		i.outcome, i.read, i.clock = outcome, read, clock.item
 		var err error
-		if added, err = stm.Query(ctx, func(tx *stm.Tx) bool { s.offerClock(tx, clock); return s.pending.adopt(tx, i) }); err != nil {
+		added, err = stm.Query(ctx, func(tx *stm.Tx) bool {
+			s.offerClock(tx, clock)
+			return s.pending.adopt(tx, i)
+		})
+		if err != nil {
 			return nil, err
 		}
+		// If the request came too late for the shared item, the next round gives it one of its own.
+		origin, shared = s.self, nonce(ctx)
 	}
 	result, err := stm.Atomically(ctx, func(tx *stm.Tx) ([]byte, error) {
 		if done := outcome.Get(tx); done != nil {
@@ -97,6 +111,8 @@ func (s *submitter) decideShared(ctx context.Context, clock clockItem, kind byte
 	return result, marked(err, ErrUncertain)
 }
 
+// advancesClock reports whether a stamp is over half a timeout ahead of the agreed time, and of this member's
+// last clock item if that is still pending.
 func (s *submitter) advancesClock(tx *stm.Tx, stamp uint64) bool {
 	known := s.applier.time.last.Get(tx).stamp
 	if last := s.clockOffer.Get(tx); last.stamp > known && last.origin == s.self && s.pending.find(tx, last.hash) != nil {

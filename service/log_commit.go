@@ -51,8 +51,10 @@ func (m *groupedLogMachine) Apply(ctx context.Context, index uint64, raw []byte)
 
 // join adds an entry to the open transaction if that stays within the limits of one batch, or begins another.
 func (m *groupedLogMachine) join(ctx context.Context, index uint64, commands, bytes int) error {
-	fits := m.group.commands+commands <= session.CommandsMax && int64(m.group.bytes+bytes) <= min(session.CommandBytesMax, m.room.Load())
-	if m.group.open && (!fits || len(m.applier.locked.changes) >= commitRecordsEnough) { // each entry may expire many keys
+	fits := m.group.commands+commands <= session.CommandsMax &&
+		int64(m.group.bytes+bytes) <= min(session.CommandBytesMax, m.room.Load())
+	// The changes may be read only while the group is open, and so holds the lock. Each entry may expire many keys.
+	if m.group.open && (!fits || len(m.applier.locked.changes) >= commitRecordsEnough) {
 		if err := m.CommitGroup(ctx); err != nil {
 			return err
 		}

@@ -14,7 +14,8 @@ import (
 // leaderWriteBytes bounds the commands of ProposeAsLeader that are in flight.
 const leaderWriteBytes = 2 * session.BatchBytesMax
 
-// propose is the leader's part in a client's batch.
+// propose is the leader's part in a client's batch. It returns the encoded session.Outcome once this replica
+// has applied the entry.
 func (o *logOrderer) propose(ctx context.Context, request wire.Request) ([]byte, error) {
 	e, err := o.admitEntry(ctx, batchEntry, request)
 	if err != nil {
@@ -23,7 +24,7 @@ func (o *logOrderer) propose(ctx context.Context, request wire.Request) ([]byte,
 	if e.level.format >= sharingFormat {
 		e.batch = o.admission.complete(e.batch)
 	}
-	raw := request.Body
+	raw := request.Body // an entry of format 1 is the batch as its client has sent it
 	if e.level.sparse() {
 		raw = e.encode()
 	}
@@ -37,6 +38,8 @@ func (o *logOrderer) propose(ctx context.Context, request wire.Request) ([]byte,
 	return outcome, o.admission.checkOutcome(outcome)
 }
 
+// admitEntry returns the entry for a proposal, with the active level and the leader's time. A leader whose
+// state has diverged admits nothing, since the results would come from that state.
 func (o *logOrderer) admitEntry(ctx context.Context, kind uint64, request wire.Request) (logEntry, error) {
 	if err := peek(ctx, o.fitness.refusal); err != nil {
 		return logEntry{}, err
@@ -95,7 +98,7 @@ func (o *logOrderer) proposeAsLeader(ctx context.Context, term uint64, command [
 			return result, nil
 		case ctx.Err() != nil:
 			return nil, o.sender.gaveUp(ctx, uncertain)
-		case uncertain || err != nil && !errors.Is(err, ErrUnavailable):
+		case uncertain || (err != nil && !errors.Is(err, ErrUnavailable)): // without a session, a repeat could run twice
 			return nil, withCertainty(err, uncertain)
 		}
 		_ = env.Sleep(ctx, o.config.Timeout/10) // the loop checks ctx
