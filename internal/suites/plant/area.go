@@ -15,17 +15,17 @@ type area struct {
 const (
 	nodeDirectories    = `(state|store|mempool|chainsel|consensus/(host|internal/transport)|node/(internal|hosted|light|kvledger)|service|interop/abci/internal)(/.+)?|node|interop/abci`
 	toolkitDirectories = `stm(/(persist|tally|tmap|compat|anacrolix))?|(sync|registry)(/.+)?`
-	nodeTestsNearby    = `node/(recovery|health|order)|internal/suites/healing`
+	nodeTestsNearby    = `node/(recovery|health)|internal/suites/healing`
 )
 
 // areaOf returns the area of a name.
 func areaOf(name string) (area, error) {
 	const (
 		anyFile    = `/[^/]+$`
-		nodeTests  = nodeDirectories + `|` + nodeTestsNearby + `|consensus/(raft|tendermint)`
+		nodeTests  = nodeDirectories + `|` + nodeTestsNearby + `|node/order|consensus/(raft|tendermint)`
 		core       = `node/kvledger(/(bank|staking|internal/.+))?|(node/light|chainsel|mempool|state|store/pebble)(/.+)?|node/internal/(bootstrap|gap|staging)|` + toolkitDirectories
 		coreInNode = `^node/(pin|catchup|sync|join)[^/]*$`
-		coreTests  = core + `|node|node/(hosted|kvledger/.+)|` + nodeTestsNearby
+		coreTests  = core + `|node|node/kvledger/.+|` + nodeTestsNearby
 	)
 	var files, tested string
 	switch name {
