@@ -18,27 +18,38 @@ import (
 // adopt turns the checkpoint's consensus state into one that the validator can continue from.
 func (c Config) adopt(ctx context.Context, st store.Store) error {
 	stored, err := node.StoredConsensus(st, c.Genesis)
-	if err != nil || c.Follower && !c.Unsafe {
+	if err != nil {
 		return err
 	}
+	// A follower's copy needs a change only if all members restart. They then forget their undecided
+	// votes, and would stop if it showed them one (TestFollowerForgetsTheUndecidedVotesOfABackup).
+	if c.Follower && !c.Unsafe {
+		return nil
+	}
 	e, err := c.engineOf(stored)
+	if err != nil {
+		return err
+	}
 	if c.Follower {
-		e = engine{protocol: e.protocol} // it signs nothing
+		e = engine{protocol: e.protocol} // it signs nothing, so it skips no slots and needs no key
 	}
-	if err == nil && e.genesisOnly && !c.inGenesis() {
-		err = fmt.Errorf("recovery: Config.Key %v is not in the genesis", c.Key.Public())
+	if e.genesisOnly && !c.inGenesis() {
+		return fmt.Errorf("recovery: Config.Key %v is not in the genesis", c.Key.Public())
 	}
-	if err == nil && e.producer != nil {
+	if e.producer != nil { // it may have signed in any slot until it stopped
 		err = e.producer(ctx, st, c.Key.Public(), c.Genesis.SlotAt(c.latestClock()))
 	}
 	if err == nil && e.protocol != nil {
 		err = c.adoptVotes(ctx, st, e.protocol)
 	}
+	// Only a restart of all members begins another history, whose nodes must stay apart from the old
+	// one's. The origin names the era and the final block that adoptVotes has left.
 	if err == nil && e.protocol != nil && c.Unsafe {
 		err = c.saveOrigin(ctx, st, e.protocol)
 	}
 	if errors.Is(err, host.ErrNeedsRestart) {
-		return fmt.Errorf("%w; stop all members and restore each from the same checkpoint with Config.Unsafe: %w", errNoWay(stored), err)
+		return fmt.Errorf("%w; stop all members and restore each from the same checkpoint with Config.Unsafe: %w",
+			errNoWay(stored), err)
 	}
 	return err
 }
@@ -46,7 +57,10 @@ func (c Config) adopt(ctx context.Context, st store.Store) error {
 // adoptVotes lets a protocol of the host recover, and checks that the chain is recent enough for its shape.
 func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol) error {
 	_, traits := p.Describe()
-	if dropsLog := traits.Log && (!traits.Recovers || !c.inGenesis()); !dropsLog {
+	// The age of a log matters only if the member continues from it. Without a hook, host.Recover deletes
+	// the log or refuses, and a key outside the genesis has never voted in one.
+	dropsLog := traits.Log && (!traits.Recovers || !c.inGenesis())
+	if !dropsLog {
 		if err := c.checkAge(st, env.Now(ctx)); err != nil {
 			return err
 		}
@@ -55,26 +69,23 @@ func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol)
 	if err != nil {
 		return err
 	}
-	public, last := c.self(), max(c.Genesis.SlotAt(c.latestClock()), ends.Tip.Point.Slot)
-	member := host.RecoverConfig{Store: st, Self: consensus.ID(public[:]), Restart: c.Unsafe, Slot: uint64(last)}
-	for _, key := range c.Genesis.Keys {
-		member.Members = append(member.Members, consensus.ID(key))
-	}
+	member := c.recoverConfig(st, ends.Tip)
 	if member.Era, err = c.chooseEra(ctx, st, p); err != nil {
 		return err
 	}
 	final, err := host.Recover(ctx, p, member)
-	var voteFrom uint64
-	switch {
-	case err != nil || traits.Log:
+	if err != nil || traits.Log { // a log continues with the term and the vote of the checkpoint's member
 		return err
-	case traits.Gadget:
+	}
+	var voteFrom uint64 // 0 lifts any abstention that the checkpoint holds
+	switch {
+	case traits.Gadget: // one round finalizes up to BranchMax blocks
 		voteFrom, err = c.checkFinalAge(st, ends, final, host.BranchMax)
-	case traits.Forks:
+	case traits.Forks: // it resumes in the slot of the last final block, however new the tip is
 		voteFrom, err = c.checkFinalAge(st, ends, final, 0)
 	default:
 		err = c.dropUndecided(ctx, st, final)
-		if traits.Merges && !c.Unsafe {
+		if traits.Merges && !c.Unsafe { // if all members of a DAG were silent, no decision would come
 			voteFrom = final + dagMargin + 1
 		}
 	}
@@ -82,6 +93,17 @@ func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol)
 		return err
 	}
 	return host.Abstain(ctx, p, st, member.Self, voteFrom)
+}
+
+// recoverConfig describes the validator to host.Recover, except for the era. tip is the checkpoint's.
+func (c Config) recoverConfig(st store.Store, tip chain.Tip) host.RecoverConfig {
+	public := c.self()
+	lastSigned := max(c.Genesis.SlotAt(c.latestClock()), tip.Point.Slot)
+	member := host.RecoverConfig{Store: st, Self: consensus.ID(public[:]), Restart: c.Unsafe, Slot: uint64(lastSigned)}
+	for _, key := range c.Genesis.Keys {
+		member.Members = append(member.Members, consensus.ID(key))
+	}
+	return member
 }
 
 // dagMargin is the number of decisions for which the validator of a DAG stays silent. It may have signed

@@ -28,19 +28,26 @@ type engine struct {
 type skipSlots func(ctx context.Context, st store.Store, key sign.PublicKey, last chain.Slot) error
 
 // engineOf returns the engine that has written a store, given the name that it has recorded there.
+// Config.Protocol takes precedence over a built-in engine of that name.
 func (c Config) engineOf(stored string) (e engine, _ error) {
 	e = c.builtIn(stored)
 	if c.Protocol != nil {
 		c.Protocol = c.withBuiltInHook(c.Protocol)
 		name, traits := c.Protocol.Describe()
-		producer, combined := strings.CutPrefix(stored, name+"-")
+		// A gadget's engine is stored as GADGET-PRODUCER.
+		producerName, hasProducer := strings.CutPrefix(stored, name+"-")
+		producer := c.builtIn(producerName).producer
+		// Only its hook lets a DAG skip the rounds that may have been signed. Where blocks fork without
+		// slots, a checkpoint's age proves nothing.
+		dagWithoutHook := traits.Merges && !traits.Recovers
+		forksWithoutSlots := traits.Forks && !traits.Gadget && !traits.Ticks
 		switch {
-		case traits.Merges && !traits.Recovers || traits.Forks && !traits.Gadget && !traits.Ticks:
-			// Nothing bounds what such a protocol may have signed.
+		case dagWithoutHook || forksWithoutSlots:
+			// Nothing bounds what such a protocol may have signed, so it is not used.
 		case traits.Gadget && stored == name: // the gadget's name alone stands for BABE, as in the catalogue
 			e = engine{producer: babe.SkipThrough, protocol: c.Protocol}
-		case traits.Gadget && combined && c.builtIn(producer).producer != nil:
-			e = engine{producer: c.builtIn(producer).producer, protocol: c.Protocol}
+		case traits.Gadget && hasProducer && producer != nil:
+			e = engine{producer: producer, protocol: c.Protocol}
 		case stored == name:
 			e = engine{protocol: c.Protocol}
 		case !traits.Log && !traits.Forks:
