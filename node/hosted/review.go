@@ -76,20 +76,29 @@ func (r *review) tally(tx *stm.Tx, p *proposal) tally {
 		} else {
 			t.objections = append(t.objections, fmt.Sprintf("peer %s: %q", o.peer, o.Reason))
 		}
-		if slices.Contains(reviewers, o.peer) {
+		if slices.Contains(reviewers, o.peer) { // it may have left since it answered
 			t.pending--
 		}
 	}
 	return t
 }
 
+// settled reports whether further answers cannot change the outcome.
+func (t tally) settled(needed int) bool {
+	approved := len(t.accepted) >= needed
+	// Without an objection, too few reviewers are no refusal: the block then needs all of them.
+	refused := len(t.objections) > 0 && len(t.accepted)+t.pending < needed
+	return approved || refused || t.pending == 0
+}
+
 // approve returns nil if a block may enter the log, and otherwise errNotAccepted or an error of
 // Log.Read. It gives up with replog.ErrNotLeader once leads is false.
 func (r *review) approve(ctx context.Context, b chain.Block, leads func(*stm.Tx) bool) error {
-	if r.needed == 0 {
+	if r.needed == 0 { // the leader is the only member
 		return nil
 	}
-	p, began := &proposal{block: b.Bytes(), askAll: stm.NewVar(false), answers: stm.NewVar[[]opinion](nil)}, env.Now(ctx)
+	p := &proposal{block: b.Bytes(), askAll: stm.NewVar(false), answers: stm.NewVar[[]opinion](nil)}
+	began := env.Now(ctx)
 	r.open.Store(ctx, p)
 	defer r.open.Store(ctx, nil)
 	patience := env.NewTimer(ctx, max(r.Timeout/2, 2*r.took))
@@ -99,27 +108,33 @@ func (r *review) approve(ctx context.Context, b chain.Block, leads func(*stm.Tx)
 		var deposed, widened bool
 		t, err := stm.Query(ctx, func(tx *stm.Tx) tally {
 			t := r.tally(tx, p)
-			losses, deposed, widened = r.losses.Get(tx), !leads(tx), false
-			if deposed || len(t.accepted) >= r.needed || t.pending == 0 || len(t.objections) > 0 && len(t.accepted)+t.pending < r.needed {
+			losses = r.losses.Get(tx)
+			deposed = !leads(tx)
+			widened = false
+			if deposed || t.settled(r.needed) {
 				return t
 			}
+			// At first only as many reviewers get the block as it needs, so a single one that objects or
+			// is slow would hold it up. Then all are asked.
 			tx.Check(!p.askAll.Get(tx) && (len(t.objections) > 0 || patience.Fired(tx)))
 			p.askAll.Set(tx, true)
 			widened = true
 			return t
 		})
+		// A reviewer that has left since the last confirmation may mean that the leader is cut off.
+		shortageConfirmed := losses == r.confirmed
 		switch {
 		case err != nil:
 			return err
-		case deposed:
+		case deposed: // even if the block has its acceptances (TestDeposedLeaderGetsNoApproval)
 			return &replog.RequestError{Cause: replog.ErrNotLeader}
-		case widened:
-		case len(t.accepted) >= r.needed, len(t.objections) == 0 && losses == r.confirmed:
+		case widened: // wait for the other reviewers
+		case len(t.accepted) >= r.needed, len(t.objections) == 0 && shortageConfirmed:
 			r.took = env.Now(ctx).Sub(began)
 			return r.prefer(ctx, t.accepted)
 		case len(t.objections) > 0:
 			return r.report(ctx, b.Header, t)
-		default:
+		default: // all reviewers accept, but they are too few; count again after the confirmation
 			if err := r.confirmShortage(ctx); err != nil {
 				return err
 			}
@@ -167,7 +182,8 @@ func (r *review) report(ctx context.Context, h *chain.Header, t tally) error {
 	return errors.Join(errNotAccepted, stm.Do(ctx, func(tx *stm.Tx) error {
 		r.reported.Set(tx, true)
 		r.tree(tx).Health().Set(tx, health.Condition{
-			Kind: health.NoQuorum, Cause: cause, Remedy: "run the same release on a majority of the members, and let them catch up",
+			Kind: health.NoQuorum, Cause: cause,
+			Remedy: "run the same release on a majority of the members, and let them catch up",
 		})
 		return nil
 	}))
