@@ -37,16 +37,21 @@ type failedBuild struct {
 	err error
 }
 
-// Waiting looks at the pool once it knows of the tip: until then it still has what is in the last block.
+// Waiting reports whether the pool or Config.Supplies has something for the next block.
 func (pr *proposer) Waiting(tx *stm.Tx) bool {
-	s := pr.pool.Snapshot(tx)
-	return s.Len > 0 && s.Tip == pr.view.Tip(tx) || pr.cfg.Supplies != nil && pr.cfg.Supplies(tx)
+	// Until the pool has seen the tip, it still holds the transactions of that block.
+	if pool := pr.pool.Snapshot(tx); pool.Len > 0 && pool.Tip == pr.view.Tip(tx) {
+		return true
+	}
+	return pr.cfg.Supplies != nil && pr.cfg.Supplies(tx)
 }
 
+// own reports whether a block is one of the newest that were made here.
 func (pr *proposer) own(ctx context.Context, h *chain.Header) bool {
 	return slices.Contains(pr.made.Load(ctx), h.Hash())
 }
 
+// Make returns a block on the tip.
 func (pr *proposer) Make(ctx context.Context, slot chain.Slot) (chain.Block, error) {
 	b, err := stm.Query(ctx, func(tx *stm.Tx) *execution.Builder { return pr.builder(tx, slot) })
 	if err != nil {
@@ -55,6 +60,8 @@ func (pr *proposer) Make(ctx context.Context, slot chain.Slot) (chain.Block, err
 	return pr.makeWith(ctx, b)
 }
 
+// makeOn is like Make, but its parent may be an undecided block. It leaves out the transactions of
+// the ancestors that the pool has not seen.
 func (pr *proposer) makeOn(ctx context.Context, parent chain.Hash, slot chain.Slot) (chain.Block, error) {
 	b, err := stm.Query(ctx, func(tx *stm.Tx) *execution.Builder { return pr.builder(tx, slot) })
 	if err != nil {
@@ -77,17 +84,20 @@ func (pr *proposer) makeOn(ctx context.Context, parent chain.Hash, slot chain.Sl
 	return pr.makeWith(ctx, b)
 }
 
-// taken returns the transactions of the blocks up to last that the mempool, which has seen the
-// chain up to a height, still holds. A ledger without nonces would accept them a second time.
+// taken returns the IDs of the transactions in last and in its ancestors above the height seen. The
+// pool may still hold those, and a ledger without nonces would accept them a second time.
 func (pr *proposer) taken(ctx context.Context, last execution.Executed, seen chain.BlockNo) (map[chain.Hash]bool, error) {
-	ids, hash := map[chain.Hash]bool{}, last.Tip.Point.Hash
+	ids := map[chain.Hash]bool{}
+	hash := last.Tip.Point.Hash
 	for n := last.Tip.BlockNo; n > seen && last.Tip.BlockNo-n < execution.PendingMax; n-- {
 		ancestor, undecided := pr.view.exec.Pending.Get(hash)
 		if !undecided {
 			var err error
-			if ancestor.Block, err = pr.view.chain.BlockAt(ctx, n); errors.Is(err, chainsel.ErrNotFound) {
+			ancestor.Block, err = pr.view.chain.BlockAt(ctx, n)
+			if errors.Is(err, chainsel.ErrNotFound) {
 				break
-			} else if err != nil {
+			}
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -103,43 +113,49 @@ func (pr *proposer) taken(ctx context.Context, last execution.Executed, seen cha
 	return ids, nil
 }
 
+// makeWith builds a block and remembers it. If the ledger accepts none, the result is an empty block
+// that has not been executed. It fails with ledger.ErrHalt if the chain halts at the parent.
 func (pr *proposer) makeWith(ctx context.Context, b *execution.Builder) (chain.Block, error) {
 	if err := pr.view.exec.Halt(b.On.Tip.BlockNo, b.On.State); pr.view.noteHalt(ctx, err) {
 		return chain.Block{}, err
 	}
-	d := b.Build()
-	err := pr.settle(ctx, d)
-	switch {
-	case err != nil:
-	case d.Block.Header == nil:
-		d.Block, err = b.Block(nil)
-	default:
-		d.Block, err = pr.sealed(ctx, b, d.Block)
+	draft := b.Build()
+	if err := pr.settle(ctx, draft); err != nil {
+		return chain.Block{}, err
+	}
+	var block chain.Block
+	var err error
+	if draft.Block.Header == nil {
+		block, err = b.Block(nil)
+	} else {
+		block, err = pr.sealed(ctx, b, draft.Block)
 	}
 	if err != nil {
 		return chain.Block{}, err
 	}
-	return d.Block, pr.remember(ctx, d.Block.Header)
+	return block, pr.remember(ctx, block.Header)
 }
 
 // remember notes that a block was made here.
 func (pr *proposer) remember(ctx context.Context, h *chain.Header) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		made := pr.made.Get(tx)
-		pr.made.Set(tx, append(slices.Clone(made[max(0, len(made)-execution.PendingMax):]), h.Hash()))
+		newest := made[max(0, len(made)-execution.PendingMax):]
+		pr.made.Set(tx, append(slices.Clone(newest), h.Hash()))
 		return nil
 	})
 }
 
-// sealed completes the header of a block that the ledger has accepted, and adds the block.
+// sealed completes the header of a block that the ledger has accepted. It keeps the state after the
+// block, so that a vote or a decision need not execute it again.
 func (pr *proposer) sealed(ctx context.Context, b *execution.Builder, block chain.Block) (chain.Block, error) {
-	if b.Tried.Tip != block.Header.Tip() {
+	if b.Tried.Tip != block.Header.Tip() { // the builder has the state of only one block
 		if err := b.Execute(block); err != nil {
 			return block, pr.alerts.stop(ctx, fmt.Errorf("node: the ledger fails on a block that it has accepted: %w", err))
 		}
 	}
 	proof := pr.view.exec.Seal(b.On, b.Tried)
-	if proof == nil {
+	if proof == nil { // the validators stay the same
 		pr.view.exec.Pending.Put(b.Tried)
 		return block, nil
 	}
@@ -149,6 +165,7 @@ func (pr *proposer) sealed(ctx context.Context, b *execution.Builder, block chai
 }
 
 // settle reports a refusal that a build has met and removes the rejected transactions from the pool.
+// A halt and a local failure say nothing about the transactions, so it returns those as errors.
 func (pr *proposer) settle(ctx context.Context, d execution.Draft) error {
 	if d.Err == nil {
 		return nil
@@ -162,16 +179,22 @@ func (pr *proposer) settle(ctx context.Context, d execution.Draft) error {
 	pr.alerts.warn(ctx, "own block", PeerEvent{Kind: OwnBlockRefused, Peer: pr.cfg.Network.Self(), Err: fmt.Errorf(
 		"node: the ledger refuses a block of its own making, %d transactions are rejected: %w", len(d.Rejected), d.Err)})
 	if d.Block.Header == nil && len(d.Rejected) == 0 {
-		return stm.Do(ctx, func(tx *stm.Tx) error { pr.refused.Set(tx, failedBuild{pr.view.Tip(tx), d.Err}); return nil })
+		// There is no block, and no transaction is to blame. The diagnoser tells the operator.
+		return stm.Do(ctx, func(tx *stm.Tx) error {
+			pr.refused.Set(tx, failedBuild{pr.view.Tip(tx), d.Err})
+			return nil
+		})
 	}
 	return pr.pool.Reject(ctx, d.Rejected...)
 }
 
+// builder returns a builder on the tip. It waits while a state sync replaces the chain, because that
+// may delete the old states.
 func (pr *proposer) builder(tx *stm.Tx, slot chain.Slot) *execution.Builder {
 	tx.Check(!pr.cfg.replacing.Get(tx))
 	return &execution.Builder{
-		Executor: pr.view.exec, On: pr.view.head(tx), Pool: pr.pool.Snapshot(tx), Slot: slot, BodyBytesMax: pr.cfg.BodyBytesMax, Signed: pr.cfg.Engine.Forks != nil,
-		Select: pr.selector(),
+		Executor: pr.view.exec, On: pr.view.head(tx), Pool: pr.pool.Snapshot(tx), Slot: slot,
+		BodyBytesMax: pr.cfg.BodyBytesMax, Signed: pr.cfg.Engine.Forks != nil, Select: pr.selector(),
 	}
 }
 
@@ -181,5 +204,8 @@ func (pr *proposer) nextBuilder(tx *stm.Tx) *execution.Builder {
 }
 
 func (pr *proposer) countForged(ctx context.Context) error {
-	return stm.Do(ctx, func(tx *stm.Tx) error { pr.forged.Set(tx, pr.forged.Get(tx)+1); return nil })
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		pr.forged.Set(tx, pr.forged.Get(tx)+1)
+		return nil
+	})
 }
