@@ -15,21 +15,32 @@ import (
 const blameDepth = 2
 
 // blameField returns why raw is no value of type t, with the field at fault. The codec's own error,
-// which is cause, often says only that the encoding is not canonical.
+// which is cause, often says only that the encoding is not canonical. The codec has refused raw
+// already, so this chooses only the text, and never returns nil. It enters depth levels of structs.
+// TestPortableFormatsMatchTheVectors pins the texts that clients see.
 func (l level) blameField(raw []byte, t reflect.Type, cause error, depth int) error {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
+	// The Go type says nothing about the bytes that a type's own encoder writes.
 	if roundtrip.Encoders(t) != 0 {
 		return cause
 	}
-	var content []byte
-	if t.Kind() == reflect.Array && isBytes(t) && fxamacker.Unmarshal(raw, &content) == nil && len(content) != t.Len() {
-		return fmt.Errorf("%d bytes, want %d", len(content), t.Len())
+	if t.Kind() == reflect.Array && isBytes(t) { // such as an address
+		var content []byte
+		if fxamacker.Unmarshal(raw, &content) == nil && len(content) != t.Len() {
+			return fmt.Errorf("%d bytes, want %d", len(content), t.Len())
+		}
 	}
 	if t.Kind() != reflect.Struct || depth == 0 {
 		return cause
 	}
+	return l.blameStruct(raw, t, cause, depth)
+}
+
+// blameStruct is blameField for a struct. It names the first faulty field of t, or else a field that
+// only raw has.
+func (l level) blameStruct(raw []byte, t reflect.Type, cause error, depth int) error {
 	fields := encodedFields(t)
 	given := splitFields(raw, fields, isTuple(t))
 	if given == nil {
@@ -37,26 +48,33 @@ func (l level) blameField(raw []byte, t reflect.Type, cause error, depth int) er
 	}
 	for _, f := range fields {
 		part, found := given[f.Key]
-		delete(given, f.Key)
-		if !found && omittedEncoding(f) == "" {
-			return fmt.Errorf("field %s is missing", f.Key)
-		}
+		delete(given, f.Key) // so that only unknown fields remain
 		if !found {
+			if required := omittedEncoding(f) == ""; required {
+				return fmt.Errorf("field %s is missing", f.Key)
+			}
 			continue
 		}
 		if err := l.unmarshal(part, reflect.New(f.Type).Interface()); err != nil {
 			return fmt.Errorf("field %s: %w", f.Key, l.blameField(part, f.Type, err, depth-1))
 		}
-		if f.HasOption("omitempty") || f.Type.Comparable() { // omitzero keeps an empty slice or map
-			if fmt.Sprintf("%x", part) == omittedEncoding(f) {
-				return fmt.Errorf("field %s is empty, and must be left out", f.Key)
-			}
+		if mustBeLeftOut(f, part) {
+			return fmt.Errorf("field %s is empty, and must be left out", f.Key)
 		}
 	}
 	if len(given) > 0 {
-		return fmt.Errorf("unknown field %.80q", slices.Min(slices.Collect(maps.Keys(given))))
+		first := slices.Min(slices.Collect(maps.Keys(given))) // the text must not depend on map order
+		return fmt.Errorf("unknown field %.80q", first)
 	}
+	// Each field is valid alone. The map has hidden their order and any repetition.
 	return fmt.Errorf("want each field once, in canonical order: %w", cause)
+}
+
+// mustBeLeftOut reports whether part encodes a value for which the codec omits the field.
+func mustBeLeftOut(f roundtrip.Field, part []byte) bool {
+	// omitzero omits a nil slice or map but keeps an empty one, and part does not tell them apart.
+	mayKeepEmpty := !f.HasOption("omitempty") && !f.Type.Comparable()
+	return !mayKeepEmpty && fmt.Sprintf("%x", part) == omittedEncoding(f)
 }
 
 // splitFields returns the encoded fields of a struct by name, or nil if raw has another shape.

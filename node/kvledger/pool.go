@@ -22,10 +22,18 @@ func (x *transaction) part() string {
 	return string(x.sender[:])
 }
 
+// Traits implements mempool.Describer. A transaction ranks by its fee for each unit of space, and
+// competes with others of the same sender and nonce.
 func (l *chainLedger) Traits(tx Tx) mempool.Traits {
 	x := tx.parsed
-	if x.fromNode() { // fees must not crowd it out, and any block may outdate it
-		return mempool.Traits{Value: math.MaxUint64, Space: 1, Parts: []string{x.part()}, RecheckFrom: 1, Reserved: x.heartbeat != nil}
+	if x.fromNode() {
+		return mempool.Traits{
+			Value:       math.MaxUint64, // fees must not crowd it out
+			Space:       1,
+			Parts:       []string{x.part()},
+			RecheckFrom: 1,                  // any block may outdate it
+			Reserved:    x.heartbeat != nil, // or a full mempool could get a correct validator jailed
+		}
 	}
 	traits := mempool.Traits{
 		Value: x.fee,
@@ -34,8 +42,11 @@ func (l *chainLedger) Traits(tx Tx) mempool.Traits {
 		Parts: []string{x.part()},
 	}
 	if x.expires != 0 {
-		traits.RecheckFrom = l.genesis.SlotAt(time.Unix(min(x.expires, unixMax), 0)) + 1
-		traits.ExpiredFrom = l.genesis.SlotAt(time.Unix(min(x.expires, unixMax), int64(time.Second-1))) + 1 // a block's time is rounded down
+		expires := min(x.expires, unixMax)
+		traits.RecheckFrom = l.genesis.SlotAt(time.Unix(expires, 0)) + 1
+		// A block's time is rounded down, so any slot that starts within the last second can hold it
+		// (TestExpiryInChecksAndTraits).
+		traits.ExpiredFrom = l.genesis.SlotAt(time.Unix(expires, int64(time.Second-1))) + 1
 	}
 	return traits
 }
@@ -49,12 +60,15 @@ func (l *chainLedger) Changed(b chain.Block) []string {
 	signed := false
 	for _, raw := range raws {
 		var x transaction
-		if err := x.decodeFields(raw); err != nil || x.evidence != nil {
+		if err := x.decodeFields(raw); err != nil {
 			return everything
+		}
+		if x.evidence != nil {
+			return everything // it has no sender, and App.Punish may change any account
 		}
 		if !x.fromNode() {
 			if r := l.rules.of(x.version); r == nil || !r.chargeBySender {
-				return everything
+				return everything // App.Charge may read anything that the block has changed
 			}
 			signed = true
 		}
@@ -73,6 +87,7 @@ func (*chainLedger) Adopt(to, from State, parts []string) State {
 	return from
 }
 
+// Sequence implements mempool.Sequencer. Evidence and heartbeats have no nonce.
 func (*chainLedger) Sequence(tx Tx) (sender string, nonce uint64) {
 	if tx.parsed.fromNode() {
 		return "", 0

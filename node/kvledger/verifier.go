@@ -39,6 +39,8 @@ func (v *verifier) VerifyBatch(raws [][]byte) {
 	_ = v.verify(txs...) // Parse reports the invalid ones
 }
 
+// verify returns nil if all signatures and all evidence are valid. A transaction's id covers its
+// signature, so a known id needs no second check.
 func (v *verifier) verify(txs ...*transaction) error {
 	var unknown []*transaction
 	for _, x := range txs {
@@ -64,7 +66,9 @@ func (v *verifier) verifyAhead(done *sync.WaitGroup, txs []*transaction) {
 	if seam.Running() { // the goroutine would outlive a step of the simulation, such as a read of its disk
 		return
 	}
-	unknown := slices.DeleteFunc(slices.Clone(txs), func(x *transaction) bool { return x.evidence != nil || v.known.Has(x.id) })
+	unknown := slices.DeleteFunc(slices.Clone(txs), func(x *transaction) bool {
+		return x.evidence != nil || v.known.Has(x.id)
+	})
 	if len(unknown) == 0 {
 		return
 	}
@@ -87,6 +91,7 @@ func (v *verifier) verifyEvidence(e ledger.Evidence) error {
 	return fmt.Errorf("%w: the consensus protocol defines none", ledger.ErrEvidence)
 }
 
+// verifySignatures checks signatures as one batch, and remembers the good ones even if others are forged.
 func (v *verifier) verifySignatures(txs []*transaction) error {
 	var batch sign.Batch
 	for _, x := range txs {
@@ -99,11 +104,13 @@ func (v *verifier) verifySignatures(txs []*transaction) error {
 	err := batch.Verify()
 	forged, named := errors.AsType[*sign.BatchError](err)
 	if err != nil && !named {
-		return err
+		return err // any signature may be the bad one, so none is remembered
 	}
+	// A forgery that was remembered would pass its next check (TestNoForgeryInABatchIsRemembered).
 	for i, x := range txs {
 		if named && slices.Contains(forged.Bad, i) {
-			err = fmt.Errorf("kvledger: %w: %v has not signed this for genesis %v", sign.ErrSignature, x.sender, v.domain.Genesis)
+			err = fmt.Errorf("kvledger: %w: %v has not signed this for genesis %v",
+				sign.ErrSignature, x.sender, v.domain.Genesis)
 		} else {
 			v.known.Add(x.id)
 		}

@@ -11,7 +11,7 @@ const (
 	whole            = 10_000                     // basis points
 	unitMin          = 16                         // keeps the weight of the whole supply below ledger.WeightMax
 	seatsMax         = kvledger.ValidatorsMax / 2 // an election adds validators before it removes any
-	secondsMax int64 = 100 * 365 * 86400
+	secondsMax int64 = 100 * 365 * 86400          // a few such times add to a Unix time without overflow
 )
 
 // Params are a chain's terms. Times are seconds of block time, and fractions are basis points, of
@@ -38,6 +38,10 @@ type Params struct {
 	TestStake uint64
 }
 
+// check refuses App.Rules 0, under which package bank moves no tokens, and terms outside their limits.
+// Params has no constructor, so each method that can fail makes this call
+// (TestEveryEntryPointChecksTheTerms). The arithmetic relies on it: Unit is a divisor, and the function
+// fraction needs a Slash and a Commission of at most the whole.
 func (p Params) check(c *kvledger.Context) error {
 	switch {
 	case c.Rules() == 0:
