@@ -86,3 +86,11 @@ func TestRulesZeroIsRefused(t *testing.T) {
 		}
 	})
 }
+
+func TestZeroKeyMayBePaidNothing(t *testing.T) {
+	newChain(t, 1).View(func(c *kvledger.Context) {
+		require.NoError(t, bank.Mint(c, alice, 1))
+		require.NoError(t, bank.Send(c, alice, sign.PublicKey{}, 0))
+		require.ErrorContains(t, bank.Send(c, alice, sign.PublicKey{}, 1), "zero key")
+	})
+}

@@ -1,6 +1,7 @@
 package staking_test
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -89,4 +90,31 @@ func TestRetiringLeavesAQuorum(t *testing.T) {
 
 	require.NoError(t, overdue(0, 1, 2).retire(owner, 3), "the silent one itself")
 	require.NoError(t, overdue(0, 1).retire(owner, 1), "in an outage nobody is jailed, so waiting would not help")
+}
+
+func TestRetiringAtTheEdgesOfAQuorum(t *testing.T) {
+	// retireAfter lets validator 0 retire, so many seconds after the only heartbeat of validator 3.
+	retireAfter := func(f *fixture, seconds int) error {
+		f.runBlocks(seconds-1, 0, 1, 2)
+		return f.retire(owner, 0)
+	}
+	const twoHeartbeats = 32
+	require.NoError(t, retireAfter(watchedEverySecond(t, 100), twoHeartbeats-1))
+	require.ErrorContains(t, retireAfter(watchedEverySecond(t, 100), twoHeartbeats), "sends no heartbeats")
+
+	f := watchedEverySecond(t, 100)
+	require.NoError(t, f.jail(1))
+	require.NoError(t, retireAfter(f, twoHeartbeats), "validator 3 has exactly a third already")
+
+	f = withHeartbeats(t)
+	require.NoError(t, cmp.Or(f.jail(1), f.jail(2), f.jail(3), f.unjail(owner, 3)))
+	require.NoError(t, f.retire(owner, 0), "it has the only seat, so nobody else is overdue")
+}
+
+func TestNobodyIsOverdueWithoutSilence(t *testing.T) {
+	f := newFixture(t, usualTerms(), 1000)
+	require.NoError(t, f.bond(alice, 0, 1000))
+	f.endPeriods(1)
+	require.Equal(t, weights{11, 1, 1, 1}, f.weights())
+	require.NoError(t, f.retire(owner, 0))
 }

@@ -65,18 +65,10 @@ func TestPauseJailsNobody(t *testing.T) {
 			p.Period = period
 			p.Silence = 40
 			f := newFixture(t, p, 0, func(a *kvledger.App[struct{}]) { a.Heartbeat = 10 })
-			run := func(blocks int, running ...int) {
-				for range blocks {
-					for _, i := range running {
-						f.Heartbeat(kvledgertest.Key(i))
-					}
-					f.Advance(time.Second)
-				}
-			}
-			run(12, 0, 1, 2)
+			f.runBlocks(12, 0, 1, 2)
 			f.Advance(time.Duration(pause) * time.Second)
-			run(20, 0, 1, 2)
-			run(2, 3)
+			f.runBlocks(20, 0, 1, 2)
+			f.runBlocks(2, 3)
 			require.Equal(t, weights{1, 1, 1, 1}, f.weights(), "period %d, pause %d", period, pause)
 		}
 	}
@@ -86,4 +78,43 @@ func TestSilenceMustOutlastTheHeartbeat(t *testing.T) {
 	f := withHeartbeats(t)
 	f.Silence = f.app.Heartbeat
 	require.ErrorContains(t, f.do(owner, f.Begin), "half of Params.Silence")
+}
+
+// watchedEverySecond returns a chain that may jail in each block.
+func watchedEverySecond(t *testing.T, silence int64) *fixture {
+	p := usualTerms()
+	p.Period = 1
+	p.Silence = silence
+	return newFixture(t, p, 1000, func(a *kvledger.App[struct{}]) { a.Heartbeat = 16 })
+}
+
+// runBlocks adds blocks, one second apart, while only some validators' nodes run.
+func (f *fixture) runBlocks(blocks int, running ...int) {
+	for range blocks {
+		for _, i := range running {
+			f.Heartbeat(kvledgertest.Key(i))
+		}
+		f.Advance(time.Second)
+	}
+}
+
+// Block 64 judges the silence up to block 32. A Silence of 32 is also the least that the heartbeat allows.
+func TestValidatorIsJailedAfterExactlySilence(t *testing.T) {
+	for silence, want := range map[int64]uint64{32: 0, 33: 1} {
+		f := watchedEverySecond(t, silence)
+		f.runBlocks(63, 0, 1, 2)
+		require.Equal(t, weights{1, 1, 1, 1}, f.weights())
+		f.runBlocks(1, 0, 1, 2)
+		require.Equal(t, weights{1, 1, 1, want}, f.weights())
+	}
+}
+
+func TestJailingResumesExactlySilenceAfterAnOutage(t *testing.T) {
+	f := watchedEverySecond(t, 32)
+	f.runBlocks(64, 0, 1)
+	f.runBlocks(1, 0, 1, 2) // the last block of the outage, since Begin precedes its heartbeats
+	f.runBlocks(31, 0, 1, 2)
+	require.Equal(t, weights{1, 1, 1, 1}, f.weights())
+	f.runBlocks(1, 0, 1, 2)
+	require.Equal(t, weights{1, 1, 1, 0}, f.weights())
 }

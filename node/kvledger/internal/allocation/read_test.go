@@ -81,6 +81,19 @@ func TestPortableVerdicts(t *testing.T) {
 	require.Equal(t, "ceae4b02fa4a6796550fd4b4dd44560b39ae2dcb1f456cd3c5834d506248c594", fmt.Sprintf("%x", digest.Sum(nil)))
 }
 
+func TestAmountsThatAreNotAmbiguous(t *testing.T) {
+	for text, want := range map[string]uint64{
+		"$a;100,000,000":             100_000_000,
+		"holder;amount;x\n$a;1;000":  1, // a semicolon marks no thousands
+		"holder,amount,x\n$a,1,2024": 1,
+		"holder,amount,x\n$a,1,.5":   1,
+	} {
+		balances, _, err := read(expand(text))
+		require.NoError(t, err, text)
+		require.Equal(t, want, balances[alice], text)
+	}
+}
+
 func TestOwners(t *testing.T) {
 	for _, text := range []string{
 		"$a,18446744073709551615\n$b,0,$1 $2",
@@ -110,6 +123,13 @@ func TestMistakesHaveTheirPlace(t *testing.T) {
 		"$a;1,0000":                        "is ambiguous",
 		"$a;0.000.001":                     "not a whole number",
 		"to,amount,x\n$a,1,\"\n$b,2,\"":    "line 2: a quoted cell",
+		"$a;.500":                          "is ambiguous",
+		"$a;1000,000,000":                  "not a whole number",
+		"holder,amount,x\n$a,2,5":          "is ambiguous",
+		"holder,amount,x\n$a,,5":           `line 2: the amount "" is missing`,
+		"holder,address,amount\n$a,$b,1":   `line 1: the columns "holder" and "address"`,
+		"$a":                               "line 1: the file begins",
+		" \n":                              "the file begins",
 		"$a,1.5":                           "not a whole number",
 		"$a,-1":                            "not a whole number",
 		"$a;1,00,0":                        "not a whole number",

@@ -52,3 +52,10 @@ func TestPrefixHasFromNoneToAllOfTheFields(t *testing.T) {
 		require.Equal(t, valid, err == nil, "%d fields", fields)
 	}
 }
+
+func TestLayoutKeepsItsNumberOfFields(t *testing.T) {
+	one, two := reflect.TypeFor[struct{ A int }](), reflect.TypeFor[struct{ A, B int }]()
+	require.True(t, SameLayout(two, reflect.TypeFor[struct{ A, Renamed int8 }]()))
+	require.False(t, SameLayout(one, two))
+	require.False(t, SameLayout(two, one))
+}

@@ -53,3 +53,15 @@ func TestIndexIsASortedSet(t *testing.T) {
 	}
 	require.Empty(t, nodes)
 }
+
+// The nodes are part of the state, so running chains fork if they split at another size.
+func TestNodeSplitsAtItsThirtyThirdKey(t *testing.T) {
+	nodes := mapStore{}
+	x := Index{nodes, "p/"}
+	for i := range 32 {
+		x.Insert(fmt.Sprint(i))
+	}
+	require.Len(t, nodes, 1)
+	x.Insert("32")
+	require.Len(t, nodes, 4, "a root, two leaves and the count of IDs")
+}

@@ -144,3 +144,24 @@ func TestPointerThatWouldBeLostIsRefusedAnywhere(t *testing.T) {
 	_, err := Marshal(&map[int][]*marked{1: {nil, {Name: "kept"}}})
 	require.NoError(t, err)
 }
+
+// appointment has its own codec, which gives it a zone and fills in a default.
+type appointment struct {
+	At   time.Time
+	Room *string
+}
+
+func (appointment) MarshalBinary() ([]byte, error) { return []byte{1}, nil }
+
+func (a *appointment) UnmarshalBinary([]byte) error {
+	*a = appointment{At: time.Unix(1e9, 0).In(time.FixedZone("office", 3600)), Room: new("hall")}
+	return nil
+}
+
+func TestOwnCodecAnswersForItsRoundTrip(t *testing.T) {
+	raw, err := Marshal(new(appointment))
+	require.NoError(t, err)
+	var read appointment
+	require.NoError(t, Unmarshal(raw, &read))
+	require.Equal(t, "office", read.At.Location().String())
+}
