@@ -26,3 +26,14 @@ func FuzzCertificate(f *testing.F) {
 		}
 	})
 }
+
+func TestCertificateMayHaveExactlyItsLimit(t *testing.T) {
+	c := newHistory(t).change
+	c.Proof = make([]byte, 1<<20)
+	overhead := len(c.Bytes()) - len(c.Proof)
+	for excess, want := range []error{0: nil, 1: light.ErrForged} {
+		c.Proof = make([]byte, light.CertificateBytesMax-overhead+excess)
+		_, err := light.DecodeCertificate(c.Bytes())
+		require.ErrorIs(t, err, want)
+	}
+}

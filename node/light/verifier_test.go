@@ -98,3 +98,27 @@ func TestBlockInsideADecidedBodyIsRefused(t *testing.T) {
 	require.NoError(t, honest)
 	require.ErrorContains(t, forged, "the proof is for another block")
 }
+
+// A finality gadget's headers hold a signature, so the end of its proof announces the next validators.
+func TestGadgetAnnouncesTheNextSetInItsProof(t *testing.T) {
+	h := newHistory(t)
+	block := h.blocks[1].Block
+	block.Header = chain.NewHeader(h.fields(1), make([]byte, 64))
+	digest := ledger.Epoch{Validators: only(1)}.SetHash()
+	votes := []byte("votes")
+	decided := light.Verifier(func(light.Trust, chain.Block, []byte) error { return nil })
+	for name, c := range map[string]struct {
+		proof []byte
+		next  []ledger.Validator
+		want  error
+	}{
+		"no change":             {slices.Concat(votes, make([]byte, len(digest))), nil, nil},
+		"a change":              {slices.Concat(votes, digest[:]), only(1), nil},
+		"a hidden change":       {slices.Concat(votes, digest[:]), nil, light.ErrForged},
+		"an invented change":    {slices.Concat(votes, make([]byte, len(digest))), only(1), light.ErrForged},
+		"shorter than a digest": {votes, nil, light.ErrForged},
+	} {
+		_, err := decided.Verify(light.GenesisTrust(h.genesis), light.Certificate{Block: block, Proof: c.proof, Next: c.next})
+		require.ErrorIs(t, err, c.want, name)
+	}
+}
