@@ -19,7 +19,7 @@ import (
 const historyMax = 256
 
 // openSuffix names an empty file that is beside a history while that has an open entry. A history that is
-// cut short or zeroed no longer shows whether it had one.
+// cut short, zeroed or on a bad sector no longer shows whether it had one.
 const openSuffix = ".open"
 
 // sentTransfer is one entry of an account's history.
@@ -68,7 +68,8 @@ func (w Wallet) history(k Key, era uint64) *history {
 func readHistory(file string) *history {
 	text, err := os.ReadFile(file)
 	h := &history{file: file, unread: err != nil && !errors.Is(err, fs.ErrNotExist)}
-	if err == nil && json.Unmarshal(text, &h.entries) != nil {
+	failedRead := h.unread && !errors.Is(err, fs.ErrPermission) // another user's history is not damaged
+	if failedRead || err == nil && json.Unmarshal(text, &h.entries) != nil {
 		// Without confirmed entries, the node's check remains. Only an open one protects against paying twice.
 		_, unmarked := os.Stat(file + openSuffix) // releases up to v0.5.0 write no such file
 		h.damaged = unmarked == nil || bytes.Contains(text, []byte(`"open"`)) || bytes.Contains(text, []byte(`"checksum"`))
@@ -82,7 +83,7 @@ func (h *history) check() error {
 	if !h.damaged {
 		return nil
 	}
-	return fmt.Errorf("nothing was sent: %s is damaged, and lists a transaction that no node has confirmed; "+
+	return fmt.Errorf("nothing was sent: %s is damaged or cannot be read, and lists a transaction that no node has confirmed; "+
 		"find out whether the key's failed commands have paid, and then delete that file", h.file)
 }
 

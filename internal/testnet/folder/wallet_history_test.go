@@ -86,6 +86,20 @@ func TestUnreadableHistoryIsRefusedOnlyIfItHadAnOpenEntry(t *testing.T) {
 	}
 }
 
+// A link to itself stands in for a bad sector, which fails the read.
+func TestFailedReadOfAHistoryIsRefusedOnlyIfItHadAnOpenEntry(t *testing.T) {
+	for _, open := range []bool{true, false} {
+		h := readHistory(filepath.Join(t.TempDir(), "alice.sent"))
+		require.True(t, h.put(sentTransfer{Open: open}))
+		require.NoError(t, os.Remove(h.file))
+		require.NoError(t, os.Symlink(h.file, h.file))
+		require.Equal(t, open, readHistory(h.file).check() != nil)
+
+		require.NoError(t, os.Remove(h.file))
+		require.NoError(t, readHistory(h.file).check(), "deleting the file is the remedy")
+	}
+}
+
 func TestHistoryNeverWritesIntoItsFile(t *testing.T) {
 	h := readHistory(filepath.Join(t.TempDir(), "alice.sent"))
 	require.True(t, h.put(sentTransfer{Open: true}))
