@@ -80,7 +80,7 @@ func wayBack(a *app.App, at Place) (advice string, restorable bool) {
 		return err.Error(), false
 	}
 	restore := ShellLine(append([]string{a.Name, "store", "restore"}, at.flags()...)...)
-	return "move db/ aside and run: " + restore + " --node <URL of a running member>", true
+	return "run: " + restore + " --node <URL of a running member> --replace", true
 }
 
 // withRemedies names the commands that repair a node which cannot catch up by itself.

@@ -14,6 +14,7 @@ func TestOnlyALostStoreIsToBePutBack(t *testing.T) {
 	advice := func(err error) string {
 		return WithWayOut(err, &app.App{Name: "names"}, Place{Home: t.TempDir()}).Error()
 	}
-	require.Contains(t, advice(recovery.ErrStale), "; put back the db/ that the node last ran with, or move db/ aside and run: names store restore")
-	require.Contains(t, advice(pebble.ErrCorrupt), "corrupt; move db/ aside and run: names store restore")
+	require.Contains(t, advice(recovery.ErrStale), "; put back the db/ that the node last ran with, or run: names store restore")
+	require.Contains(t, advice(pebble.ErrCorrupt), "corrupt; run: names store restore")
+	require.Contains(t, advice(pebble.ErrCorrupt), " --node <URL of a running member> --replace")
 }
