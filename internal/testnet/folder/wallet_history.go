@@ -69,7 +69,7 @@ func readHistory(file string) *history {
 	text, err := os.ReadFile(file)
 	h := &history{file: file, unread: err != nil && !errors.Is(err, fs.ErrNotExist)}
 	failedRead := h.unread && !errors.Is(err, fs.ErrPermission) // another user's history is not damaged
-	if failedRead || err == nil && json.Unmarshal(text, &h.entries) != nil {
+	if failedRead || (err == nil && json.Unmarshal(text, &h.entries) != nil) {
 		// Without confirmed entries, the node's check remains. Only an open one protects against paying twice.
 		_, unmarked := os.Stat(file + openSuffix) // releases up to v0.5.0 write no such file
 		h.damaged = unmarked == nil || bytes.Contains(text, []byte(`"open"`)) || bytes.Contains(text, []byte(`"checksum"`))
