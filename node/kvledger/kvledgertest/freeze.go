@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/synodkit/synod/chain"
 )
 
 // Freeze records this version, so that [Chain.CheckVersion] fails on any later edit. Call it only when
@@ -23,7 +25,7 @@ func (c *Chain[T]) Freeze() {
 //
 // The record covers the source of that package and of those that it imports from the same module,
 // apart from tests, comments and spacing. Other modules show only in the hash of the chain's last block,
-// so first send a fixed list of transactions.
+// so first send a fixed list of transactions. The source of each earlier version must match its record too.
 //
 // The test also fails if a version with a successor is not frozen, or if this one has kept the Version,
 // Migrate or UpgradeAt of the version from which it was copied. A Migrate counts as kept if its function
@@ -58,10 +60,22 @@ func (b *blocks) inspect(v version) (dir string, err error) {
 	if dir, err = os.Getwd(); err != nil {
 		return "", err
 	}
-	return dir, cmp.Or(b.checkRecord(dir), v.checkPlace(dir), v.checkNothingKept())
+	return dir, cmp.Or(checkRecord(dir, b.tip.Point.Hash), v.checkPlace(dir), v.checkEarlier(dir), v.checkNothingKept())
 }
 
-func (b *blocks) checkRecord(dir string) error {
+// checkEarlier compares the source of each earlier version with its record, since a release runs them too.
+func (v version) checkEarlier(dir string) error {
+	for number := v.number; number > 0 && exists(sibling(dir, number-1)); number-- {
+		if err := checkRecord(sibling(dir, number-1), chain.Hash{}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkRecord compares a version with its record, if it has one. A zero lastBlock leaves out the
+// blocks, which only that version's own test can make.
+func checkRecord(dir string, lastBlock chain.Hash) error {
 	recorded, err := os.ReadFile(recordOf(dir))
 	if errors.Is(err, fs.ErrNotExist) { // editing is free
 		return nil
@@ -69,11 +83,15 @@ func (b *blocks) checkRecord(dir string) error {
 	if err != nil {
 		return err
 	}
-	now, err := takeFingerprint(dir, b.tip.Point.Hash)
+	now, err := takeFingerprint(dir, lastBlock)
 	if err != nil {
 		return err
 	}
-	if changed := now.differences(decodeFingerprint(recorded)); len(changed) > 0 {
+	old := decodeFingerprint(recorded)
+	if lastBlock == (chain.Hash{}) {
+		now[runEntry] = old[runEntry]
+	}
+	if changed := now.differences(old); len(changed) > 0 {
 		return fmt.Errorf("%s is frozen, but has changed in %s: undo that, and make the change in the next version; "+
 			"only if no network runs this one, or to repair a halt, delete %s and freeze it again",
 			filepath.Base(dir), strings.Join(changed, ", "), recordOf(dir))

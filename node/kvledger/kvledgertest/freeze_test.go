@@ -140,7 +140,28 @@ func TestVersionWithASuccessorMustBeFrozen(t *testing.T) {
 	require.Empty(t, m.freeze("v2", v1.Next()))
 
 	m.write("ledger/v1/repair.go", "package ledger")
+	require.NoError(t, os.Remove("../v1.sum"))
+	require.Empty(t, m.freeze("v1", v1))
 	require.Empty(t, m.check("v2", v1.Next()), "a repair of one version must not need a new record of the next")
+}
+
+// A release holds the earlier versions too, and a team may run only the tests of the newest.
+func TestVersionNoticesEditsToAllEarlierOnes(t *testing.T) {
+	m := newModule(t)
+	v1 := firstVersion(0)
+	v2 := v1.Next()
+	v3 := v2.Next()
+	m.write("ledger/v2/chain.go", "package ledger\nimport _ \"example.com/gold/ledger/v1\"\n")
+	m.write("ledger/v3/chain.go", "package ledger\nimport _ \"example.com/gold/ledger/v2\"\n")
+	require.Empty(t, m.freeze("v1", v1))
+	require.Empty(t, m.freeze("v2", v2))
+	require.Empty(t, m.check("v3", v3))
+
+	m.write("ledger/v1/chain.go", firstSource+"func init() {}")
+	for _, failure := range []string{m.check("v2", v2), m.check("v3", v3), m.freeze("v3", v3)} {
+		require.Contains(t, failure, "v1 is frozen, but has changed in chain.go:")
+	}
+	require.NoFileExists(t, "../v3.sum")
 }
 
 type (
