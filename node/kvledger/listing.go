@@ -56,13 +56,14 @@ func (r *rules) listTables() error {
 }
 
 // servedTables returns the tables of all versions, newest first, as far as queries can tell them apart.
+// Keys are compared by layout, since each copy of a version's package has its own struct types.
 func (r *rules) servedTables() (served []Queryable) {
 	for ; r != nil; r = r.previous {
 		for _, t := range r.tables {
 			s := t.schema()
 			hidden := slices.ContainsFunc(served, func(other Queryable) bool {
 				newer := other.schema()
-				return newer.name == s.name && (newer.key != s.key || newer.value == s.value)
+				return newer.name == s.name && (!keycodec.SameLayout(s.key, newer.key) || newer.value == s.value)
 			})
 			if !hidden {
 				served = append(served, t)

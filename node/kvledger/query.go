@@ -29,9 +29,10 @@ func newQueries(tables []Queryable) (queries, error) {
 			return nil, fmt.Errorf("kvledger: %w", err)
 		}
 		if first, twice := q[s.name]; twice {
-			if first.key != s.key || first.value == s.value {
+			if !keycodec.SameLayout(s.key, first.key) || first.value == s.value {
 				return nil, fmt.Errorf("kvledger: two tables have the name %q; versions of one table differ only in the type of their values", s.name)
 			}
+			s.key = first.key
 			s.value, s.others = first.value, append(first.others, s.value)
 		}
 		q[s.name] = s
