@@ -230,6 +230,12 @@ func (w Wallet) Draft(action, from string, args spec.Args) (d Draft, err error) 
 
 // checkArgs returns a checked value for each field of an action, with addresses in place of names.
 func (w Wallet) checkArgs(action spec.Action, args spec.Args) (_ spec.Args, err error) {
+	for _, name := range slices.Sorted(maps.Keys(args)) {
+		known := slices.ContainsFunc(action.Fields, func(f spec.Field) bool { return f.Name == name })
+		if !known && w.Version != nil { // the command has the flags of all versions
+			return nil, fmt.Errorf("unknown field %.80q in version %d of this ledger, for which the command signs", name, *w.Version)
+		}
+	}
 	args = maps.Clone(args)
 	for _, f := range action.Fields {
 		if value, given := args[f.Name]; given && f.Kind == spec.Address {
