@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
@@ -47,7 +48,7 @@ func open(ctx context.Context, r *rules, n spec.Node) (cfg node.Config[State, Tx
 	}
 	unpin := exported.Pin() // a rollback may replay the chain from it
 	cfg.Ledger, cfg.Encode, cfg.SnapshotEvery, cfg.RetainStates = l, State.encode, saveEvery, retainStates
-	cfg.CatchUp.TrustPeriod = r.trustPeriod
+	cfg.CatchUp.TrustPeriod = r.shortestTrustPeriod()
 	cfg.Mempool.LocalQueueAgeMax = queueAgeMax
 	cfg.States = state.States[State]{DB: db, ToTree: func(s State) state.Tree { return s.tree }, FromTree: stateOf}
 	cfg.Decode = func(from io.Reader, after chain.Block) (State, error) {
@@ -86,4 +87,16 @@ func exportedTree(ctx context.Context, db *state.DB, n spec.Node, root chain.Has
 		return state.Tree{}, fmt.Errorf("the file has root %v, the genesis names %v", header.Root, root)
 	}
 	return db.Import(ctx, file, root, n.Genesis.Tip())
+}
+
+// shortestTrustPeriod returns the shortest App.TrustPeriod of all versions, or 0 if none has one. A node
+// may trust validators of any version, and their stake unbonds in the time of that version.
+func (r *rules) shortestTrustPeriod() time.Duration {
+	var shortest time.Duration
+	for ; r != nil; r = r.previous {
+		if r.trustPeriod != 0 && (shortest == 0 || r.trustPeriod < shortest) {
+			shortest = r.trustPeriod
+		}
+	}
+	return shortest
 }

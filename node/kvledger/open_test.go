@@ -97,6 +97,22 @@ func TestTrustPeriodReachesTheNode(t *testing.T) {
 	require.Equal(t, time.Hour, openBare(app, funded(1), store.NewMemory()).CatchUp.TrustPeriod)
 }
 
+// A release with a longer unbonding period is installed while stake still unbonds in the old time.
+func TestShortestTrustPeriodOfAllVersionsApplies(t *testing.T) {
+	for _, c := range []struct{ first, next, want time.Duration }{
+		{first: time.Hour, next: 2 * time.Hour, want: time.Hour},
+		{first: 2 * time.Hour, next: time.Hour, want: time.Hour},
+		{first: 0, next: time.Hour, want: time.Hour},
+		{first: time.Hour, next: 0, want: time.Hour},
+	} {
+		first := bank(nil)
+		first.TrustPeriod = c.first
+		next := first.Next()
+		next.TrustPeriod = c.next
+		require.Equal(t, c.want, openBare(next, funded(1), store.NewMemory()).CatchUp.TrustPeriod, "%+v", c)
+	}
+}
+
 func TestGenesisDataNeedsAnInit(t *testing.T) {
 	app := bank(nil)
 	app.Init = nil
