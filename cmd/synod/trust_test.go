@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -8,7 +10,10 @@ import (
 
 	"github.com/synodkit/synod/examples/stake"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet/recommended"
+	"github.com/synodkit/synod/node/testnet/spec"
 )
 
 // The full node has an empty store, so under the command node it would need a pin.
@@ -30,4 +35,17 @@ func TestUpRunsAChainThatIsOlderThanItsTrustPeriod(t *testing.T) {
 	app.TrustPeriod = time.Nanosecond
 	out = run(t, recommended.Apply(app.Spec()), "up --base-port 0 --dashboard-port 0 --until-block 8 --data-dir", dir)
 	require.Contains(t, out, "all nodes hold the same chain up to block 8")
+}
+
+// A program's own Open may have effects outside the store, so up must not call it to learn the trust period.
+func TestUpOpensTheLedgerOnceForEachNode(t *testing.T) {
+	l := program()
+	open := l.Open
+	var calls atomic.Int32
+	l.Open = func(ctx context.Context, n spec.Node) (node.Config[kvledger.State, kvledger.Tx], error) {
+		calls.Add(1)
+		return open(ctx, n)
+	}
+	run(t, l, "up --nodes 2 --full-nodes 1 --slot 200ms --base-port 0 --dashboard-port 0 --until-block 1")
+	require.EqualValues(t, 3, calls.Load())
 }

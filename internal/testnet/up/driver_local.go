@@ -53,10 +53,6 @@ func newDriver(c driverConfig) cluster.Driver {
 		if err != nil {
 			return exit, err
 		}
-		// All peers are this network's own, so the ledger's trust period must not make a full node ask for a pin.
-		if cfg.Join && cfg.TrustPeriod == 0 && c.App.GenesisExpired(ctx, cfg.Genesis) {
-			cfg.Join = false
-		}
 		if l.Index >= len(stores) {
 			return c.runChild(ctx, l, cfg)
 		}
