@@ -41,8 +41,8 @@ func (p *program) run(ctx context.Context, args []string) error {
 	if p.invalid != nil {
 		return p.invalid
 	}
-	if err := display.CheckVariable(); err != nil {
-		return err
+	if err := display.CheckVariable(); err != nil { // a script may use that name for something else
+		p.warn("%v, so it has no effect", err)
 	}
 	root.SetArgs(append([]string{}, joinBooleans(root, args)...)) // cobra takes nil for os.Args
 	root.SetOut(p.stdout)

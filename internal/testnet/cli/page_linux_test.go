@@ -234,7 +234,10 @@ func TestVariableSelectsTheForm(t *testing.T) {
 		require.JSONEq(t, fmt.Sprintf(`{"name": "-", "address": %q}`, args[2]), screen)
 	}
 	t.Setenv(display.Variable, "pretty")
-	mustFail(t, `SYNOD_OUTPUT is "pretty", want terminal or plain`, args...)
+	status, piped, warning := command(t.Context(), args...)
+	require.Zero(t, status)
+	require.Equal(t, "- "+args[2]+"\n", piped)
+	require.Contains(t, warning, `SYNOD_OUTPUT is "pretty", which is neither terminal nor plain, so it has no effect`)
 }
 
 // await returns once the terminal has shown a text.

@@ -21,7 +21,7 @@ const (
 func CheckVariable() error {
 	value := os.Getenv(Variable)
 	if value != "" && value != Terminal && value != Plain {
-		return fmt.Errorf("%s is %.40q, want %s or %s", Variable, value, Terminal, Plain)
+		return fmt.Errorf("%s is %.40q, which is neither %s nor %s", Variable, value, Terminal, Plain)
 	}
 	return nil
 }
