@@ -56,3 +56,25 @@ func TestSendUsesThePutOfAnEmbeddingType(t *testing.T) {
 	_, err := prop.Send(t.Context(), rejectingBox{wordBox()}, "a")
 	require.ErrorIs(t, err, prop.ErrFull)
 }
+
+func TestChangeOfAFullMailboxWakesNoSenderOfAnotherKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var attempts atomic.Int32
+		key := func(word string) byte {
+			if word[0] != 'a' {
+				attempts.Add(1)
+			}
+			return word[0]
+		}
+		m := NewMailbox(1, key, func(a, b string) string { return a + b })
+		for _, word := range []string{"a", "b", "c", "d"} {
+			go func() { _, _ = m.Send(t.Context(), word) }()
+			synctest.Wait()
+		}
+		before := attempts.Load()
+		_, err := m.Send(t.Context(), "a")
+		require.NoError(t, err)
+		synctest.Wait()
+		require.Equal(t, before, attempts.Load())
+	})
+}
