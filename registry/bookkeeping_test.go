@@ -1,0 +1,92 @@
+package registry
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOwnedDropsGarbageAgainAfterAllWasGarbage(t *testing.T) {
+	var s Scope
+	for range 10 * ownedMin {
+		s.own(func() uintptr { return 0 })
+		require.LessOrEqual(t, len(s.owned.vars), ownedMin)
+	}
+}
+
+func TestOnlyDeepScopesAreCheckpoints(t *testing.T) {
+	var nest func(ctx context.Context, depth int) error
+	nest = func(ctx context.Context, depth int) error {
+		return Run(ctx, func(ctx context.Context, s *Scope) error {
+			_, isCheckpoint := s.ending.outer.(*checkpoint)
+			require.Equal(t, depth == checkpointEvery, isCheckpoint, "depth %d", depth)
+			if depth > checkpointEvery {
+				return nil
+			}
+			return nest(ctx, depth+1)
+		})
+	}
+	require.NoError(t, nest(t.Context(), 0))
+}
+
+func TestRunIsWokenOnlyByTheLastTask(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		finish := make(chan struct{})
+		go func() {
+			for range 3 {
+				synctest.Wait()
+				finish <- struct{}{}
+			}
+		}()
+		var scope *Scope
+		require.NoError(t, Run(t.Context(), func(_ context.Context, s *Scope) error {
+			scope = s
+			for range 3 {
+				s.Go("task", func(context.Context) error {
+					<-finish
+					return nil
+				})
+			}
+			return nil
+		}))
+		require.EqualValues(t, 1, scope.closer.parks)
+	})
+}
+
+// The last entry can end just after the timeout, before the closing is seen to be over.
+func TestOrderedStopWithNothingLeftIsNotStuck(t *testing.T) {
+	s := open(t.Context(), 0, []Option{WithOrderedStop(1)})
+	require.NoError(t, s.awaitOrderedStop(t.Context()))
+}
+
+func TestWakerIsStartedAndStoppedOnceItPays(t *testing.T) {
+	for waits, wantStarted := range map[int]bool{wakerAfter - 1: false, wakerAfter: true} {
+		s := open(t.Context(), 0, nil)
+		for range waits {
+			s.self.waiting()
+		}
+		require.Equal(t, wantStarted, s.waker.stop != nil, "%d waits", waits)
+		s.self.endWaker(&s.waker)
+		require.False(t, wantStarted && s.waker.stop(), "the waker was left running")
+	}
+}
+
+// A goroutine can use a context after its task has ended. Nothing would stop a waker that it started.
+func TestLateWaitStartsNoWaker(t *testing.T) {
+	for name, end := range map[string]func(*entry){
+		"the waker has ended": func(e *entry) { e.more.Load().decided.Store(true) },
+		"the task has ended":  func(e *entry) { e.ended = true },
+		"the scope has ended": func(e *entry) { e.scope.ended = true },
+	} {
+		s := open(t.Context(), 0, nil)
+		e := &entry{scope: s, kind: task}
+		for range wakerAfter - 1 {
+			e.waiting()
+		}
+		end(e)
+		e.useWaker(e.more.Load())
+		require.Nil(t, s.waker.watched, name)
+	}
+}
