@@ -1,0 +1,105 @@
+package persist
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// seqEdges are the numbers around the end of a chunk, of a full tree of one level, and of the first
+// chunk after that.
+var seqEdges = []uint64{0, 1, 31, 32, 33, 1023, 1024, 1025, 1055, 1056, 1057}
+
+func denseSeq(length uint64) Seq[uint64] {
+	var s Seq[uint64]
+	for n := range length {
+		s = s.Append(n)
+	}
+	return s
+}
+
+// requireNumbers asserts that s has a value exactly at the numbers in want, each equal to its number.
+func requireNumbers(t *testing.T, want []uint64, s Seq[uint64], operation string, args ...uint64) {
+	t.Helper()
+	require.NoError(t, s.Check(), "%s %v", operation, args)
+	var got []uint64
+	for n, value := range s.All() {
+		if found, _ := s.Get(n); found == n && value == n {
+			got = append(got, n)
+		}
+	}
+	require.True(t, slices.Equal(want, got), "%s %v leaves %v", operation, args, got)
+	require.Equal(t, len(want), s.Len(), "%s %v", operation, args)
+}
+
+func TestSeqChangesAtTheEdgesOfItsTree(t *testing.T) {
+	for _, length := range seqEdges {
+		s := denseSeq(length)
+		all := slices.Sorted(maps.Keys(maps.Collect(s.All())))
+		require.Len(t, all, int(length))
+		for _, n := range seqEdges {
+			if n <= length {
+				requireNumbers(t, all[n:], s.Drop(n), "Drop", length, n)
+				requireNumbers(t, all[:n], s.Cut(n), "Cut", length, n)
+			} else {
+				requireNumbers(t, append(slices.Clip(all), n), s.Set(n, n), "Set", length, n)
+			}
+		}
+	}
+}
+
+// A tree of holes has no root, so the first value in it decides how high it is.
+func TestSeqFillsAHoleAtTheEdgesOfItsTree(t *testing.T) {
+	for i, last := range seqEdges {
+		holes := Seq[uint64]{}.Set(last, last).Delete(last)
+		for _, n := range seqEdges[:i+1] {
+			requireNumbers(t, []uint64{n}, holes.Set(n, n), "Set", last, n)
+		}
+	}
+}
+
+func TestEmptiedSeqKeepsNoValue(t *testing.T) {
+	s := denseSeq(5).Drop(2)
+	require.Equal(t, NewSeq[uint64](5), s.Drop(5))
+	require.Equal(t, NewSeq[uint64](2), s.Cut(2))
+}
+
+func TestSeqEndsBelowTwoToThe63(t *testing.T) {
+	const last = 1<<63 - 1
+	full := NewSeq[uint64](last-1).Set(last, last)
+	requireNumbers(t, []uint64{last}, full, "Set")
+	require.Equal(t, NewSeq[uint64](last+1), full.Drop(full.Hi()))
+	require.Panics(t, func() { full.Append(0) })
+	require.Panics(t, func() { NewSeq[uint64](last + 2) })
+}
+
+func TestWalkOfASeqSkipsTheChunksBeforeItsStart(t *testing.T) {
+	s := denseSeq(3 * width)
+	for from, want := range map[uint64]int{width - 1: 3, width: 2} {
+		visited := 0
+		s.root.each(s.shift, 0, span{from, s.hi}, false, func(*chunk[uint64], uint64) bool {
+			visited++
+			return true
+		})
+		require.Equal(t, want, visited, "from %d", from)
+	}
+}
+
+func TestSortedFindsAndYieldsEveryByteKey(t *testing.T) {
+	const keys = 3 * nodeMost
+	var s Sorted[[1]byte, int]
+	var want, got []int
+	for i := range keys {
+		s = s.Set([1]byte{byte(i)}, i)
+		want = append(want, i)
+	}
+	for key, value := range s.All() {
+		found, ok := s.Get(key)
+		require.True(t, ok)
+		require.Equal(t, value, found)
+		got = append(got, value)
+	}
+	require.Equal(t, want, got)
+}
