@@ -64,3 +64,40 @@ func TestReadSetOfAnySizeIsForgotten(t *testing.T) {
 		}
 	}
 }
+
+func TestFullReadSetOfRepeatsIsCompactedInPlace(t *testing.T) {
+	v, tx := NewVar(0), newTx()
+	tx.rs = make([]read, 0, compactReadsFrom)
+	tx.begin()
+	for range compactReadsFrom + 1 {
+		v.Get(tx)
+	}
+	require.Len(t, tx.rs, 2)
+	require.Equal(t, compactReadsFrom, cap(tx.rs))
+}
+
+func TestHalfIsNotMostlyDistinct(t *testing.T) {
+	cores := make([]core, 16)
+	for distinct, want := range map[int]bool{len(cores) / 2: false, len(cores): true} {
+		var rs []read
+		for i := range cores {
+			rs = append(rs, read{c: &cores[i%distinct]})
+		}
+		require.Equal(t, want, mostlyDistinct(rs))
+	}
+}
+
+// A compaction visits every write of the enclosing branches, so it must not follow each Set.
+func TestUndoLogIsCompactedOnlyBeyondItsSlack(t *testing.T) {
+	v, tx := NewVar(0), newTx()
+	tx.begin()
+	v.Set(tx, 0)
+	tx.save()
+	const longest = 2 + undoSlack
+	for i := range longest {
+		v.Set(tx, i)
+	}
+	require.Len(t, tx.undo, longest)
+	v.Set(tx, 0)
+	require.Len(t, tx.undo, 1)
+}
