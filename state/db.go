@@ -128,38 +128,58 @@ func (db *DB) Commit(ctx context.Context, t Tree, at chain.Tip) error {
 	return db.commit(ctx, t, at, false)
 }
 
-// commit is Commit. With rewind, a new version replaces those above its height.
+// commit is Commit. With rewind, a new version replaces those at and above its height. [States.Save]
+// needs that for a node that has resumed from an older version.
 func (db *DB) commit(ctx context.Context, t Tree, at chain.Tip, rewind bool) error {
-	if t.db != db {
+	if t.db != db { // its stored pages are in another store, or under another prefix
 		return errors.New("state: the tree does not belong to this DB: start from its Empty or Latest")
 	}
 	return db.write(ctx, func() error {
-		v, found := db.newest(at.BlockNo)
-		taken := found && v.At.BlockNo == at.BlockNo
-		switch last, _ := db.Latest(); {
-		case taken && v.At == at && v.Tree.Root() == t.Root():
+		stored, found := db.newest(at.BlockNo)
+		latest, _ := db.Latest()
+		heightTaken := found && stored.At.BlockNo == at.BlockNo
+		repeated := heightTaken && stored.At == at && stored.Tree.Root() == t.Root()
+		// A node that was rolled back executes its blocks again, perhaps with other results. Height 0 is
+		// never replaced: truncate keeps the height that it is given, and there is no lower one.
+		replaces := heightTaken && rewind && at.BlockNo > 0
+
+		switch {
+		case repeated:
+			// A caller cannot tell whether a failed commit has stored its version, so it may try again.
+			// The later versions stay. The pages of t are in the store, and need not stay in memory.
 			db.release(t.root)
 			return nil
-		case taken && rewind && at.BlockNo > 0: // the node was rolled back, and has executed the block again
+		case replaces:
 			if err := db.truncate(ctx, at.BlockNo-1); err != nil {
 				return err
 			}
-		case taken:
-			return fmt.Errorf("%w: cannot commit root %v at %v: root %v is committed at %v", ErrVersion, t.Root(), at, v.Tree.Root(), v.At)
-		case at.BlockNo < last.At.BlockNo && !rewind:
-			return fmt.Errorf("%w: cannot commit height %d after height %d", ErrVersion, at.BlockNo, last.At.BlockNo)
+		case heightTaken:
+			return fmt.Errorf("%w: cannot commit root %v at %v: root %v is committed at %v",
+				ErrVersion, t.Root(), at, stored.Tree.Root(), stored.At)
+		case at.BlockNo < latest.At.BlockNo && !rewind: // only Rollback may delete the later versions
+			return fmt.Errorf("%w: cannot commit height %d after height %d", ErrVersion, at.BlockNo, latest.At.BlockNo)
 		}
+
+		// Lookups and pruning rely on heights that grow along the versions. Without rewind no version is
+		// higher, and this only abandons an unfinished import.
 		if err := db.truncate(ctx, at.BlockNo); err != nil {
 			return err
 		}
 		if err := db.add(ctx, version{status: live, at: at, root: t.root}, store.Durable); err != nil {
 			return err
 		}
-		if n := len(db.versions); db.cfg.Keep > 0 && n > db.cfg.Keep {
-			return db.prune(ctx, db.versions[n-db.cfg.Keep].at.BlockNo)
-		}
-		return nil
+		return db.pruneToKeep(ctx) // only now, or a crash could leave no version at all
 	})
+}
+
+// pruneToKeep deletes the unpinned versions before the newest Config.Keep. With 0 it deletes none.
+func (db *DB) pruneToKeep(ctx context.Context) error {
+	excess := len(db.versions) - db.cfg.Keep
+	if db.cfg.Keep == 0 || excess <= 0 {
+		return nil
+	}
+	oldestKept := db.versions[excess]
+	return db.prune(ctx, oldestKept.at.BlockNo)
 }
 
 // Rollback durably deletes all versions above a height, pinned ones too, and returns the version at
@@ -176,10 +196,11 @@ func (db *DB) Rollback(ctx context.Context, height chain.BlockNo) (to Version, e
 
 // truncate deletes an unfinished import and the versions above a height.
 func (db *DB) truncate(ctx context.Context, height chain.BlockNo) error {
-	// Heights grow, and the staged versions of an import are last or just before its result.
+	// Heights grow, and the staged versions of an import are last or just before its result. So if the
+	// last two versions stay, all do, and an ordinary commit need not look at every version.
 	kept := func(v version) bool { return v.status == live && v.at.BlockNo <= height }
 	if n := len(db.versions); n > 1 && kept(db.versions[n-1]) && kept(db.versions[n-2]) {
-		db.importer = nil
+		db.importer = nil // an import that has stored no chunk yet ends too
 		return nil
 	}
 	if err := db.abandonImport(ctx); err != nil {

@@ -50,12 +50,13 @@ func (db *DB) prune(ctx context.Context, before chain.BlockNo) error {
 	return nil
 }
 
-// claimExpired hides the oldest version that may be pruned and returns its index, or -1.
+// claimExpired hides the oldest version that may be pruned and returns its index, or -1. It does both
+// under the lock of Pin, so that no version is chosen after it was pinned.
 func (db *DB) claimExpired(before chain.BlockNo) int {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	for root := range db.pins {
-		if !db.hasRoot(root) {
+		if !db.hasRoot(root) { // an uncommitted tree does not record which version it reads
 			return -1
 		}
 	}
@@ -64,9 +65,9 @@ func (db *DB) claimExpired(before chain.BlockNo) int {
 		switch root := v.root.sum().hash; {
 		case db.pins[root] > 0 && !retained[root]:
 			retained[root] = true
-		case v.status == live && v.at.BlockNo >= before:
+		case v.status == live && v.at.BlockNo >= before: // heights grow, so the rest stays too
 			return -1
-		case v.status == live:
+		case v.status == live: // a staged version belongs to an import, which goes on
 			db.versions[i].status = partial
 			return i
 		}
@@ -108,6 +109,7 @@ func (db *DB) drop(ctx context.Context, i int, d store.Durability) error {
 		next = db.versions[i+1]
 	}
 	w := db.begin(v)
+	// Besides its own births, v has inherited those of the deleted versions just before it.
 	owned := func(birth uint64) bool { return previous.seq < birth && birth <= v.seq }
 	if err := w.erase(ctx, v.root, next.root, owned); err != nil {
 		return err

@@ -22,7 +22,7 @@ func (db *DB) write(ctx context.Context, f func() error) error {
 	if err != nil {
 		return &StorageError{"waiting to write", err}
 	}
-	defer func() {
+	defer func() { // also after a cancellation, or no writer would ever get the lock again
 		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { db.writing.Set(tx, false); return nil })
 	}()
 	if !db.clean {
@@ -31,6 +31,7 @@ func (db *DB) write(ctx context.Context, f func() error) error {
 		}
 	}
 	err = f()
+	// Only a *StorageError can leave half a version behind. Other errors reject the input.
 	db.clean = !errors.As(err, new(*StorageError))
 	return err
 }
@@ -48,6 +49,7 @@ func (db *DB) begin(v version) *writer {
 	return w
 }
 
+// flush applies the batch, waits until it has reached d, and starts the next one.
 func (w *writer) flush(ctx context.Context, d store.Durability) error {
 	ticket, err := w.db.store.Apply(ctx, w.batch, d)
 	if err == nil {
@@ -60,6 +62,8 @@ func (w *writer) flush(ctx context.Context, d store.Durability) error {
 	return nil
 }
 
+// flushIfFull bounds a batch. It needs no sync: the store keeps batches in order, so the last one of
+// a version makes them all durable.
 func (w *writer) flushIfFull(ctx context.Context) error {
 	if w.batch.SizeBytes() < batchBytes {
 		return nil
@@ -79,6 +83,7 @@ func (db *DB) add(ctx context.Context, v version, d store.Durability) error {
 	if err := w.save(ctx, v.root, previous, v.seq); err != nil {
 		return err
 	}
+	// This record replaces the partial one of begin, and is the point at which the version exists.
 	w.batch.PutShared(db.versionKey(v.seq), v.encode(v.status))
 	if err := w.flush(ctx, d); err != nil {
 		return err
@@ -98,6 +103,8 @@ func (w *writer) save(ctx context.Context, n, previous *node, seq uint64) error 
 	if err != nil {
 		return err
 	}
+	// An older version may have this page too. Its births must stay, or pruning this version would
+	// delete a page that is in use (see prune.go).
 	births, _, err := w.db.readRecord(n)
 	if err != nil {
 		return err
@@ -118,7 +125,7 @@ func (db *DB) release(n *node) {
 	if n == nil {
 		return
 	}
-	if p := n.unsaved.Load(); p != nil {
+	if p := n.unsaved.Load(); p != nil { // below a page that was released, all are
 		for _, child := range p.children {
 			db.release(child)
 		}
