@@ -67,12 +67,14 @@ func (g gaps[X]) without(at sequence) gaps[X] {
 // holdsBefore reports whether the previous nonce is queued.
 func (g gaps[X]) holdsBefore(at sequence) bool {
 	_, ok := g.items.Get(sequence{at.sender, at.nonce - 1})
-	return ok && at.nonce > 0
+	return ok && at.nonce > 0 // nonce 0 would wrap around to the greatest one
 }
 
 // localAgeMax returns the number of blocks after which a local transaction expires from this queue.
 func (g gaps[X]) localAgeMax(l *Limits) int {
-	if g.size.count > min(l.QueueMax, l.LocalMax)/2 || g.size.bytes > min(l.QueueBytesMax, l.BytesMax)/2 {
+	// A queued local transaction takes room in the queue and in the journal, so the smaller one counts.
+	crowded := g.size.count > min(l.QueueMax, l.LocalMax)/2 || g.size.bytes > min(l.QueueBytesMax, l.BytesMax)/2
+	if crowded {
 		return min(l.LocalQueueAgeMax, l.CrowdedQueueAgeMax)
 	}
 	return l.LocalQueueAgeMax
@@ -109,7 +111,9 @@ func (p *pool[S, X]) rival(g gaps[X], it *item[X]) *item[X] {
 // enqueue is the way in for a transaction that could not be appended because of cause. If the queue
 // is not for it either, enqueue returns cause and false.
 func (a *admission[S, X]) enqueue(ctx context.Context, cause error) (_ *local[X], decided bool, _ error) {
-	if !errors.Is(cause, ErrEarly) && cause != errRival && !errors.Is(cause, ErrFull) {
+	// A full pool refuses without the ledger's verdict, but the queue has room of its own.
+	mayQueue := errors.Is(cause, ErrEarly) || cause == errRival || errors.Is(cause, ErrFull)
+	if !mayQueue {
 		return nil, false, cause
 	}
 	at := a.p.sequence(a.item)
@@ -119,9 +123,11 @@ func (a *admission[S, X]) enqueue(ctx context.Context, cause error) (_ *local[X]
 	var events []Event
 	l, err := stm.Atomically(ctx, func(tx *stm.Tx) (l *local[X], err error) {
 		decided = true
-		if a.p.failed.Get(tx) != nil || a.p.Has(tx, a.id) {
+		if a.p.failed.Get(tx) != nil || a.p.Has(tx, a.id) { // run answers for both
 			return nil, errAgain
 		}
+		// Check again inside this transaction. A predecessor that was appended since the first check
+		// has not seen this one in the queue, and would not wake it.
 		_, err = a.check(a.p.content.Get(tx).state)
 		switch {
 		case isLocal(err):
@@ -132,7 +138,7 @@ func (a *admission[S, X]) enqueue(ctx context.Context, cause error) (_ *local[X]
 		case !isFull(cause): // the pool has changed since
 			return nil, errAgain
 		}
-		decided = false
+		decided = false // the pool is full, so the caller may bid for room
 		return nil, cause
 	})
 	if err == nil {
@@ -153,7 +159,8 @@ func (a *admission[S, X]) park(tx *stm.Tx, at sequence, early error) (l *local[X
 		return nil, nil, &RefusedError{a.id, fmt.Errorf("%w: its value is %d, replacing %x needs %d",
 			ErrUnderpriced, a.item.traits.Value, rival.id[:4], takes(rival.traits.Value))}
 	}
-	if g = g.without(at); !g.fits(limits, a.item) {
+	g = g.without(at) // a replacement can use the room of its rival
+	if !g.fits(limits, a.item) {
 		if !a.own && early != nil { // ErrFull would stall the session that may bring the missing nonce
 			return nil, nil, early
 		}
@@ -168,7 +175,7 @@ func (a *admission[S, X]) park(tx *stm.Tx, at sequence, early error) (l *local[X
 	if rival != nil {
 		r := &record[X]{id: rival.id, stage: Refused, local: p.index.find(tx, rival.id).local}
 		r.end = refusedAt(rival.id, tip, replacedBy(a.item))
-		if r.local != nil {
+		if r.local != nil { // the sync task learns of its journal entry, and ends that later
 			p.index.put(tx, r)
 			_, _ = p.late.Put(tx, r.local) // never full, never closed
 		} else {

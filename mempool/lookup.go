@@ -22,7 +22,8 @@ type Index interface {
 // withIndex corrects an unknown or refused status. The pool refuses a transaction that is on the chain
 // if it has missed the block.
 func (p *pool[S, X]) withIndex(tx *stm.Tx, id chain.Hash, s Status) Status {
-	if p.cfg.Index == nil || s.Stage != Unknown && s.Stage != Refused {
+	mayBeOnChain := s.Stage == Unknown || s.Stage == Refused
+	if p.cfg.Index == nil || !mayBeOnChain {
 		return s
 	}
 	switch at, err := p.cfg.Index.Lookup(tx, id); {
@@ -36,7 +37,13 @@ func (p *pool[S, X]) withIndex(tx *stm.Tx, id chain.Hash, s Status) Status {
 
 // unlessIncluded returns nil in place of the refusal of a transaction that is on the chain.
 func (p *pool[S, X]) unlessIncluded(ctx context.Context, id chain.Hash, refusal error) error {
-	if p.cfg.Index == nil || !errors.Is(refusal, ErrRefused) && !errors.Is(refusal, ErrMalformed) && !isFull(refusal) {
+	if p.cfg.Index == nil {
+		return refusal
+	}
+	// A client that sends an included transaction again may find its nonce used, the ledger's format
+	// changed, or the pool full. Other errors are not about the transaction.
+	aboutTransaction := errors.Is(refusal, ErrRefused) || errors.Is(refusal, ErrMalformed) || isFull(refusal)
+	if !aboutTransaction {
 		return refusal
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {

@@ -38,13 +38,18 @@ func (t *syncer[S, X]) reviewQueue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return t.promote(ctx, slices.DeleteFunc(g.sorted(), func(at sequence) bool {
+	// Most of the queue is still early, and is spared the transaction of a recheck. Only recheck
+	// finds out which are local, so both age limits count here.
+	staysQueued := func(at sequence) bool {
 		it, _ := g.items.Get(at)
 		_, err := t.p.cfg.Ledger.Check(c.state, it.x)
 		return errors.Is(err, ErrEarly) && !t.queuedTooLong(g, c.tip, it, false) && !t.queuedTooLong(g, c.tip, it, true)
-	}))
+	}
+	return t.promote(ctx, slices.DeleteFunc(g.sorted(), staysQueued))
 }
 
+// queuedTooLong reports whether a transaction has reached the queue's age limit for a local client or
+// for a peer, or else Limits.AgeMax.
 func (t *syncer[S, X]) queuedTooLong(g gaps[X], tip chain.Tip, it *item[X], isOwn bool) bool {
 	limit := t.p.cfg.Limits.QueueAgeMax
 	if isOwn {
@@ -79,44 +84,71 @@ func (t *syncer[S, X]) promote(ctx context.Context, nonces []sequence) error {
 	return t.forget(ctx, t.history.len()-t.p.cfg.Limits.HistoryMax)
 }
 
-// recheck appends or refuses one queued transaction. It returns the zero fate if that stays queued.
-func (t *syncer[S, X]) recheck(tx *stm.Tx, at sequence) (f fate[X], _ error) {
+// recheck appends or refuses one queued transaction. It returns the zero fate if that stays queued,
+// or if nothing is queued with this nonce.
+func (t *syncer[S, X]) recheck(tx *stm.Tx, at sequence) (fate[X], error) {
 	p := t.p
-	it, ok := p.gaps.Get(tx).items.Get(at)
-	if !ok {
-		return f, nil
+	it, queued := p.gaps.Get(tx).items.Get(at)
+	if !queued { // promote tries each next nonce, and a block may have taken this one
+		return fate[X]{}, nil
 	}
-	c, isOwn := p.content.Get(tx), p.index.find(tx, it.id).local != nil
+	c := p.content.Get(tx)
+	isOwn := p.index.find(tx, it.id).local != nil
 	lane := it.lane
-	if isOwn { // also if a peer brought it first
+	if isOwn {
+		// A peer may have brought it first, but that peer's full lane must not hold up a local client
+		// (TestLocalTransactionDoesNotWaitForItsPeersLane).
 		lane = ""
 	}
+
 	state, err := p.cfg.Ledger.Check(c.state, it.x)
+	valid := err == nil
 	switch {
-	case isLocal(err):
-		return f, err
-	case err == nil && p.room(c, lane, it.size()):
-		pending := *it
+	case isLocal(err): // a failure of this node is no verdict on the transaction
+		return fate[X]{}, err
+	case valid && p.room(c, lane, it.size()):
+		pending := *it // others may be reading the queued item
 		pending.lane = lane
 		p.extend(tx, c, &pending, state)
 		return t.put(tx, record[X]{id: it.id, stage: Pending, item: &pending}), nil
-	case err == nil || errors.Is(err, ErrEarly) || isOwn && p.gaps.Get(tx).holdsBefore(at):
-		lacksOnlyRoom := err == nil && isOwn && c.tip.BlockNo < it.born+chain.BlockNo(p.cfg.Limits.AgeMax)
-		if lacksOnlyRoom || !t.queuedTooLong(p.gaps.Get(tx), c.tip, it, isOwn) {
-			return f, nil
-		}
-		if isOwn && p.gaps.Get(tx).localAgeMax(&p.cfg.Limits) < p.cfg.Limits.AgeMax { // or the next move would queue it again
-			r := *p.index.find(tx, it.id)
-			p.journal.leave(tx, r.local)
-			r.local = nil
-			p.index.put(tx, &r)
-		}
-		err = ErrExpired
 	}
-	totals := p.totals.Get(tx)
+
+	// It may wait if it is valid, until a block makes room (TestPromotionWaitsForRoom)...
+	mayWait := valid ||
+		// ...or if its gap is still open...
+		errors.Is(err, ErrEarly) ||
+		// ...or if it was accepted from a local client and its predecessor waits too. A ledger refuses a
+		// nonce that is far ahead, which would cost the end of a long run
+		// (TestLongRunSurvivesTheLossOfARemotePredecessor).
+		(isOwn && p.gaps.Get(tx).holdsBefore(at))
+	if !mayWait {
+		return t.refuseQueued(tx, it, c.tip, err), nil
+	}
+
+	// The queue's age limit is for gaps that a client has abandoned. A local transaction whose gap is
+	// filled may wait as long as a pending one.
+	lacksOnlyRoom := valid && isOwn && c.tip.BlockNo < it.born+chain.BlockNo(p.cfg.Limits.AgeMax)
+	if lacksOnlyRoom || !t.queuedTooLong(p.gaps.Get(tx), c.tip, it, isOwn) {
+		return fate[X]{}, nil
+	}
+
+	// Every move tries a refused journal entry again, and refuses it for its age only from AgeMax on.
+	// One that expires sooner must leave the journal, or the next move would queue it again.
+	if isOwn && p.gaps.Get(tx).localAgeMax(&p.cfg.Limits) < p.cfg.Limits.AgeMax {
+		r := *p.index.find(tx, it.id)
+		p.journal.leave(tx, r.local)
+		r.local = nil
+		p.index.put(tx, &r)
+	}
+	return t.refuseQueued(tx, it, c.tip, ErrExpired), nil
+}
+
+// refuseQueued takes a transaction out of the queue, and records and counts its refusal.
+func (t *syncer[S, X]) refuseQueued(tx *stm.Tx, it *item[X], tip chain.Tip, cause error) fate[X] {
+	totals := t.p.totals.Get(tx)
 	totals.Refused++
-	p.totals.Set(tx, totals)
-	return t.put(tx, record[X]{id: it.id, stage: Refused, end: refusedAt(it.id, c.tip, err)}), nil
+	t.p.totals.Set(tx, totals)
+	return t.put(tx, record[X]{id: it.id, stage: Refused, end: refusedAt(it.id, tip, cause)})
 }
 
 // demote queues a transaction whose predecessor is gone after a move or a restart. A local one is
@@ -126,13 +158,22 @@ func (t *syncer[S, X]) demote(tx *stm.Tx, m *move[S, X], r refusal[X]) (f fate[X
 	if t.p.sequencer == nil {
 		return f, false
 	}
-	at, was := t.p.sequence(r.item), t.p.index.find(tx, r.item.id)
-	g, isOwn := t.p.gaps.Get(tx), was != nil && was.local != nil
-	follows := isOwn && g.holdsBefore(at) && m.gone[r.item.id] == nil && !t.expired(m, r.item)
-	if !follows && !errors.Is(r.err, ErrEarly) {
+	at := t.p.sequence(r.item)
+	was := t.p.index.find(tx, r.item.id)
+	g := t.p.gaps.Get(tx)
+	isOwn := was != nil && was.local != nil
+
+	// A queued predecessor overrules only the ledger. What the pool itself has removed, as replaced,
+	// rejected or too old, stays refused.
+	followsQueued := isOwn && g.holdsBefore(at) && m.gone[r.item.id] == nil && !t.expired(m, r.item)
+	if !followsQueued && !errors.Is(r.err, ErrEarly) {
 		return f, false
 	}
-	if at.sender == "" || t.p.rival(g, r.item) != nil || !isOwn && !g.fits(&t.p.cfg.Limits, r.item) {
+	// The queue holds one transaction for each sender and nonce.
+	if at.sender == "" || t.p.rival(g, r.item) != nil {
+		return f, false
+	}
+	if !isOwn && !g.fits(&t.p.cfg.Limits, r.item) {
 		return f, false
 	}
 	f = t.put(tx, record[X]{id: r.item.id, stage: Queued, item: r.item})
