@@ -117,15 +117,16 @@ func (c *Chain[S]) Finalized(tx *stm.Tx) chain.Tip { return c.db.Finalized(tx) }
 // block, and blocks more than K above that are left out. The choice holds until the next one, or
 // until AddBlock brings a better chain.
 //
-// The errors are [ErrConflict], an *InvalidError, [ErrClosed] and that of ctx. A refusal leaves the
-// selection as it was, unless the branch exceeds the volatile part and was selected in steps.
+// The errors are [ErrConflict], an *InvalidError, [ErrLimit] if the whole branch would be left out or
+// the ledger halts, [ErrClosed] and that of ctx. A refusal leaves the selection as it was, unless the
+// branch exceeds the volatile part and was selected in steps.
 func (c *Chain[S]) Prefer(ctx context.Context, branch []chain.Block) error {
 	return c.db.Prefer(ctx, branch)
 }
 
 // Finalize forbids, as durably as Config.Durability says, any rollback of b. If b is not selected, it
 // first switches to the best chain through b, whose parent must be known. A block that is final
-// already changes nothing. The errors are those of [Chain.Prefer], and [ErrLimit] for a block more
+// already changes nothing. The errors are those of [Chain.Prefer], with [ErrLimit] for a block more
 // than K above the finalized one.
 func (c *Chain[S]) Finalize(ctx context.Context, b chain.Block) error { return c.db.Finalize(ctx, b) }
 

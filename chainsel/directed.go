@@ -51,10 +51,13 @@ func (t *selector[S]) obey(ctx context.Context) error {
 	default:
 		err = t.prefer(ctx, cmd.branch)
 	}
-	if err != nil && !errors.Is(err, ErrConflict) && !errors.Is(err, ErrInvalid) && !errors.Is(err, ErrLimit) {
+	// A refusal is the caller's business. Any other error is a failure of this node.
+	refused := errors.Is(err, ErrConflict) || errors.Is(err, ErrInvalid) || errors.Is(err, ErrLimit)
+	if err != nil && !refused {
 		return err
 	}
 	cmd.refusal = err
+	// A refused branch leaves its linked blocks in the volatile part, perhaps beyond the limits.
 	if err := t.trim(ctx); err != nil {
 		return err
 	}
@@ -70,41 +73,73 @@ func (t *selector[S]) conflict(b chain.Block) error {
 	return fmt.Errorf("%w: block %v, finalized is %v", ErrConflict, b.Header.Tip(), t.final)
 }
 
-// prefer moves the selection to the end of a branch, in steps that each fit into one batch.
+// prefer moves the selection to the end of a branch, in steps that each fit into one batch. It leaves
+// out the blocks more than K above the finalized one. An empty branch selects the finalized block.
 func (t *selector[S]) prefer(ctx context.Context, branch []chain.Block) error {
+	// Nothing would be left of this branch. It would then count as empty and roll the selection back,
+	// and finalize would record a block that is not on the chain.
 	if len(branch) > 0 && t.beyondFinality(branch[0]) {
-		return fmt.Errorf("%w: block %d is more than K = %d above the finalized %v", ErrLimit, branch[0].Header.BlockNo(), t.c.cfg.K, t.final)
+		return fmt.Errorf("%w: block %d is more than K = %d above the finalized %v",
+			ErrLimit, branch[0].Header.BlockNo(), t.c.cfg.K, t.final)
 	}
-	end, count, bytes := t.final.Point.Hash, 0, 0
+	next := directedStep{end: t.final.Point.Hash}
 	for _, b := range slices.DeleteFunc(branch, t.beyondFinality) {
 		if _, selected := t.sel.find(b.Header.Hash()); !selected {
-			if parent := t.vol.by[b.Header.Prev()]; count == 0 && parent != nil && parent.linked { // a move takes the held ancestors too
-				end = parent.hash()
-				for h := parent; h != nil; h = t.vol.by[h.block.Header.Prev()] {
-					count, bytes = count+1, bytes+blockBytes(h.block)
-				}
-			}
-			if count > 0 && (count >= t.c.cfg.VolatileMax || bytes+blockBytes(b) > t.c.cfg.VolatileBytesMax) {
-				if err := t.selectBlock(ctx, end); err != nil {
-					return err
-				}
-				count, bytes = 0, 0
-			}
-			if err := t.link(b); err != nil {
+			if err := t.addToStep(ctx, &next, b); err != nil {
 				return err
 			}
-			count, bytes = count+1, bytes+blockBytes(b)
 		}
+		// A branch may begin with selected blocks below the finalized one. Ending there would roll it back.
 		if b.Header.BlockNo() > t.final.BlockNo {
-			end = b.Header.Hash()
+			next.end = b.Header.Hash()
 		}
 	}
-	return t.selectBlock(ctx, end)
+	return t.selectBlock(ctx, next.end)
+}
+
+// directedStep is a move of the selection that prefer is putting together.
+type directedStep struct {
+	end           chain.Hash // the block that becomes the tip
+	blocks, bytes int        // that the move adds to the selection
+}
+
+// addToStep links a block that is not selected, and counts it towards a step. If the step has no room
+// for the block, it first selects the step's end, and the block begins the next step.
+func (t *selector[S]) addToStep(ctx context.Context, step *directedStep, b chain.Block) error {
+	// A branch may continue a fork in the volatile part. The move then writes that fork too, so the
+	// step begins with it (TestPreferCountsTheHeldPartOfAFork). A parent that is not linked cannot be
+	// selected, and link refuses its child.
+	parent := t.vol.by[b.Header.Prev()]
+	continuesFork := step.blocks == 0 && parent != nil && parent.linked
+	if continuesFork {
+		step.end = parent.hash()
+		for h := parent; h != nil; h = t.vol.by[h.block.Header.Prev()] {
+			step.blocks++
+			step.bytes += blockBytes(h.block)
+		}
+	}
+
+	// Config guarantees that a move within the limits of the volatile part fits into one batch of the
+	// store. An empty step takes a block of any size, since there is nothing to select before it.
+	full := step.blocks >= t.c.cfg.VolatileMax || step.bytes+blockBytes(b) > t.c.cfg.VolatileBytesMax
+	if step.blocks > 0 && full {
+		if err := t.selectBlock(ctx, step.end); err != nil {
+			return err
+		}
+		step.blocks, step.bytes = 0, 0
+	}
+
+	if err := t.link(b); err != nil {
+		return err
+	}
+	step.blocks++
+	step.bytes += blockBytes(b)
+	return nil
 }
 
 // link puts a block into the volatile part, and returns an error unless it reaches the selection.
 func (t *selector[S]) link(b chain.Block) error {
-	if b.Header.BlockNo() <= t.final.BlockNo {
+	if b.Header.BlockNo() <= t.final.BlockNo { // it is not selected, so it rivals a final block
 		return t.conflict(b)
 	}
 	t.admit(b)
@@ -136,12 +171,14 @@ func (t *selector[S]) selectBlock(ctx context.Context, hash chain.Hash) error {
 	return t.commit(ctx, m)
 }
 
-// finalize stores the record after the switch, so that it always names a block of the stored chain.
+// finalize selects a block if necessary, and makes it the finalized one. It stores the record after
+// the switch, so that it always names a block of the stored chain.
 func (t *selector[S]) finalize(ctx context.Context, b chain.Block) error {
 	at := b.Header.Tip()
-	if at.BlockNo <= t.final.BlockNo {
+	if at.BlockNo <= t.final.BlockNo { // finality never moves back, so only compare
 		h, err := t.c.At(ctx, at.BlockNo)
-		if errors.Is(err, ErrNotFound) || err == nil && h.Tip() != at {
+		// A pruned block is not known to be an ancestor of the finalized one.
+		if errors.Is(err, ErrNotFound) || (err == nil && h.Tip() != at) {
 			return t.conflict(b)
 		}
 		return err
@@ -161,6 +198,8 @@ func (t *selector[S]) finalize(ctx context.Context, b chain.Block) error {
 	if selected {
 		return nil
 	}
+	// The block's descendants lost against the old selection when they came, and no later round would
+	// look at them again.
 	m, err := t.choose(ctx, slices.Clone(t.vol.kids[at.Point.Hash]))
 	if m == nil {
 		return err

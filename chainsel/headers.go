@@ -30,6 +30,7 @@ func (t *selector[S]) beats(h *chain.Header) bool {
 	if f := t.sel.Fragment; f.Len() > 0 {
 		return t.c.cfg.compare(h, f.At(f.Len()-1)) > 0
 	}
+	// A selection of only its anchor has no header to compare with, and h extends it.
 	return t.c.cfg.CompareHeaders != nil || t.c.Better(h.Tip(), t.sel.Tip())
 }
 
@@ -37,7 +38,7 @@ func (t *selector[S]) beats(h *chain.Header) bool {
 func (t *selector[S]) apply(ctx context.Context, before S, b chain.Block) (S, error) {
 	if check := t.c.cfg.CheckLink; check != nil {
 		parent, err := t.parent(ctx, b.Header)
-		if err != nil {
+		if err != nil { // an unreadable parent must not get the block remembered as invalid
 			return before, fmt.Errorf("%w: %w", ledger.ErrLocal, err)
 		}
 		if err := check(parent, b.Header, before); err != nil {

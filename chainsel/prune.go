@@ -21,10 +21,12 @@ func (c *database[S]) Base(tx *stm.Tx) chain.Tip { return c.pruned.Get(tx) }
 func (t *selector[S]) prune(ctx context.Context) error {
 	c, tip := t.c, t.sel.Tip()
 	retain := chain.BlockNo(c.cfg.Retain)
-	if retain == 0 || tip.BlockNo <= retain {
+	if retain == 0 || tip.BlockNo <= retain { // block numbers are unsigned
 		return nil
 	}
 	d := c.stored(c.base.Load(ctx))
+	// The block at the keeper's floor stays: Open checks the oldest snapshot against it, and replays
+	// from there.
 	base := min(tip.BlockNo-retain, c.keeper.floor.Load(ctx), d.Base+pruneMax)
 	if base <= d.Base {
 		return nil

@@ -45,8 +45,13 @@ func (k *keeper[S]) write(ctx context.Context, s *snapshot[S]) disk.Snapshot {
 // as the fallback until there are two snapshots of final blocks.
 func (k *keeper[S]) release(ctx context.Context, anchor chain.BlockNo) error {
 	all, err := k.disk.Snapshots()
-	if err != nil || len(all) < snapshotsKept || all[len(all)-snapshotsKept].At.BlockNo > anchor {
+	if err != nil {
 		return err
+	}
+	// The newest snapshot is first. Those above the anchor can still be rolled back.
+	enoughFinal := len(all) >= snapshotsKept && all[len(all)-snapshotsKept].At.BlockNo <= anchor
+	if !enoughFinal {
+		return nil
 	}
 	now := env.ClockOf(ctx).Elapsed()
 	floor, err := stm.Query(ctx, func(tx *stm.Tx) chain.BlockNo {
