@@ -19,10 +19,10 @@ import (
 //
 // Silent members do not lengthen it. Slow ones lengthen it for later heights only if they have the weight
 // of Traits.Witness. That threshold does not apply to a slow block: once the Round of the rules' [View] is 4
-// or more, one valid block of any member, even a faulty one, adds three times the time that it took to
-// validate, until its height is applied. Where rounds go on across heights, as in Jolteon, ICC and
-// Snowman, that needs no failed round. A block that this replica has built counts in every round. Set
-// Pace.Max to bound the effect.
+// or more, a valid block of any member counts, even of a faulty one. If its validation takes longer than
+// four timeouts, or a minute, the timeout grows by at least three times that time until its height is
+// applied. Where rounds go on across heights, as in Jolteon, ICC and Snowman, that needs no failed round.
+// A block that this replica has built counts in every round. Set Pace.Max to bound the effect.
 //
 // The result changes while the rules run, so use it only to arm timers. Nothing is measured in a model,
 // or with Traits.Forks or Traits.Merges.
