@@ -1,0 +1,202 @@
+package chainsel
+
+import (
+	"context"
+	"io"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// The first block of the fragment is not final, however a follower has come to stand on it.
+func TestFollowerLeavesTheOldestBlockThatCanBeRolledBack(t *testing.T) {
+	ours := run(genesis, 2, "ours")
+	for at := range ours {
+		open(t, config(store.NewMemory()), func(ctx context.Context, c *Chain[tallied]) {
+			f, err := c.NewFollower(ctx)
+			require.NoError(t, err)
+			next := func(tx *stm.Tx) chain.Point {
+				step, _ := f.Next(tx)
+				return step.To
+			}
+			add(t, ctx, c, ours...)
+			require.True(t, query(ctx, func(tx *stm.Tx) bool {
+				_, found := f.Intersect(tx, []chain.Point{ours[at].Point()})
+				return found
+			}))
+			if at > 0 {
+				add(t, ctx, c, run(tipOf(ours[:1]), 2, "fork")...)
+				require.Equal(t, ours[0].Point(), query(ctx, next))
+			}
+			add(t, ctx, c, run(genesis, 9, "rival")...)
+			require.Equal(t, genesis.Point, query(ctx, next))
+		})
+	}
+}
+
+func TestClosedOrPrunedFollowerFindsNothingAndFailsNothing(t *testing.T) {
+	ctx, blocks := t.Context(), run(genesis, 8, "a")
+	for _, closed := range []bool{true, false} {
+		c := stepped(t, config(store.NewMemory()), blocks...).c
+		f, err := c.NewFollower(ctx)
+		require.NoError(t, err)
+		if closed {
+			require.NoError(t, f.Close(ctx))
+		} else {
+			assign(t, c.base, tipOf(blocks[:1]))
+		}
+		require.False(t, query(ctx, func(tx *stm.Tx) bool {
+			_, found := f.Next(tx)
+			return found
+		}))
+		require.NoError(t, c.failed.Load(ctx))
+	}
+}
+
+func TestFollowerReadsABoundedNumberOfHeadersAhead(t *testing.T) {
+	c := stepped(t, config(store.NewMemory()), run(genesis, followAhead+10, "a")...).c
+	f, err := c.NewFollower(t.Context())
+	require.NoError(t, err)
+	require.Len(t, query(t.Context(), func(tx *stm.Tx) []*chain.Header {
+		f.Next(tx)
+		return f.at.Get(tx).ahead
+	}), followAhead-1)
+}
+
+func TestRangeOfStoredBlocksIsBounded(t *testing.T) {
+	cfg, blocks := config(store.NewMemory()), run(genesis, 8, "a")
+	cfg.RangeMax = 4
+	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
+		add(t, ctx, c, blocks...)
+		for last, want := range map[int]error{3: nil, 4: ErrLimit} {
+			_, err := collect(ctx, c, blocks[0].Point(), blocks[last].Point())
+			require.ErrorIs(t, err, want)
+		}
+	})
+}
+
+func TestMissingBodyIsCorruptionUnlessItWasPruned(t *testing.T) {
+	ctx, cfg, blocks := t.Context(), config(store.NewMemory()), run(genesis, 9, "a")
+	c := stepped(t, cfg, blocks...).c // the anchor is block 4
+	assign(t, c.base, tipOf(blocks[:2]))
+	for n, want := range map[chain.BlockNo]error{1: ErrNotFound, 2: disk.ErrCorrupt, 3: disk.ErrCorrupt, 5: disk.ErrCorrupt} {
+		b := new(store.Batch)
+		b.Delete(c.disk.Key('b', n))
+		require.NoError(t, applied(ctx, cfg.Store, b, store.Durable))
+		_, err := c.BlockAt(ctx, n)
+		require.ErrorIs(t, err, want, "block %d", n)
+		_, err = c.body(ctx, blocks[n-1].Header) // as if its header was read before the pruning
+		require.ErrorIs(t, err, want, "block %d", n)
+	}
+}
+
+func TestServedBlocksAreBoundedInNumber(t *testing.T) {
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		const count = servedBytesMax/servedEntryBytes + 1
+		served, reads := newServedCache(), 0
+		for i := range 2 * count {
+			key := chain.Hash{byte(i % count), byte(i % count >> 8)}
+			_, err := served.Get(ctx, key, func(context.Context) (chain.Block, error) {
+				reads++
+				return chain.Block{Body: []byte{1}}, nil
+			})
+			require.NoError(t, err)
+		}
+		require.Greater(t, reads, count)
+		return nil
+	}).Err)
+}
+
+func TestStateAtReplaysFromTheGenesisOnlyOnAYoungChain(t *testing.T) {
+	cfg, blocks := config(store.NewMemory()), run(genesis, 20, "a")
+	cfg.SnapshotEvery = 4
+	c := stepped(t, cfg, blocks...).c
+	for _, row := range []struct {
+		n, floor chain.BlockNo
+		want     error
+	}{{7, 7, nil}, {8, 0, ErrNotFound}, {7, 8, ErrNotFound}, {14, 0, ErrNotFound}, {15, 0, nil}, {20, 0, nil}, {21, 0, ErrNotFound}} {
+		assign(t, c.keeper.floor, row.floor)
+		at, state, err := c.stateAt(t.Context(), row.n)
+		require.ErrorIs(t, err, row.want, "%v", row)
+		if err == nil {
+			require.Equal(t, tipOf(blocks[:row.n]), at)
+			require.EqualValues(t, row.n, state.(tallied).n)
+		}
+	}
+}
+
+func TestStoredStatesOfABegunChainStartAtItsSnapshot(t *testing.T) {
+	cfg, _, _ := snapping(store.NewMemory())
+	require.NoError(t, Begin(t.Context(), cfg, snapshotAfter(t, counted(4))))
+	for n, want := range map[chain.BlockNo]error{3: ErrNotFound, 4: nil} {
+		_, _, err := StoredState(t.Context(), cfg, n)
+		require.ErrorIs(t, err, want)
+	}
+}
+
+func TestSelectionKeepsItsStatesUnlessTheyCanBeComputed(t *testing.T) {
+	blocks := run(genesis, 2, "a")
+	for retained, want := range []bool{true, false} {
+		cfg := savingEachBlock()
+		cfg.RetainStates = retained
+		_, known := stepped(t, cfg, blocks...).sel.StateAt(blocks[0].Point())
+		require.Equal(t, want, known)
+	}
+}
+
+func TestStatesBeforeTheLastSnapshotAreComputedOnlyForAFork(t *testing.T) {
+	cfg, count, blocks := endedAtEight(t), 0, counted(9)
+	cfg.Ledger = countingLedger{&count}
+	s := stepped(t, cfg, blocks[8])
+	require.Equal(t, 1, count)
+	require.NoError(t, s.recall(t.Context()))
+	for i, b := range blocks[3:] { // from the anchor on
+		state, _ := s.sel.StateAt(b.Point())
+		require.Equal(t, 4+i, state.(tallied).n)
+	}
+}
+
+func TestOpenAppliesEachBlockOfALongChainOnce(t *testing.T) {
+	cfg, count, blocks := votedConfig(), 0, run(genesis, readAhead+2, "a")
+	last := len(blocks) - 1
+	batch := cfg.disk().Move(0, 0, blocks[:last], chain.BlockNo(last-2))
+	require.NoError(t, applied(t.Context(), cfg.Store, batch, store.Durable))
+	cfg.Ledger = countingLedger{&count}
+	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
+		require.Equal(t, Extended, add(t, ctx, c, blocks[last]).Verdict)
+		require.Equal(t, len(blocks), count)
+	})
+}
+
+func TestWholeChainIsReplayedIfTheLedgerRejectsItsSnapshot(t *testing.T) {
+	cfg := endedAtEight(t)
+	cfg.Decode = func(io.Reader, chain.Block) (tallied, error) { return tallied{}, errBad }
+	require.Equal(t, tipOf(counted(8)), stepped(t, cfg).sel.Tip())
+}
+
+func TestRewindToTheTipDropsOnlySnapshotsAboveItsHeight(t *testing.T) {
+	cfg := endedAtEight(t)
+	for height, want := range map[chain.BlockNo]string{1: "want 3 or more", 6: "want 6 or more"} {
+		_, err := Rewind(t.Context(), cfg, height, 2)
+		require.ErrorContains(t, err, want)
+	}
+	for below, want := range [][]int{{8}, nil} {
+		tip, err := Rewind(t.Context(), cfg, chain.BlockNo(8-below), 8)
+		require.NoError(t, err)
+		require.Equal(t, tipOf(counted(8)), tip)
+		require.Equal(t, want, snapshotsOf(t, cfg.Store.(*store.Memory)))
+	}
+}
+
+func TestJumpBelowTheTipMustStayAboveTheAnchor(t *testing.T) {
+	cfg, rival := endedAtEight(t), run(genesis, 4, "rival")
+	require.ErrorIs(t, Jump(t.Context(), cfg, snapshotAfter(t, rival[:3])), ErrConflict)
+	require.NoError(t, Jump(t.Context(), cfg, snapshotAfter(t, rival)))
+	require.Equal(t, tipOf(rival), stepped(t, cfg).sel.Tip())
+}
