@@ -85,7 +85,11 @@ func TestMissingBodyIsCorruptionUnlessItWasPruned(t *testing.T) {
 	ctx, cfg, blocks := t.Context(), config(store.NewMemory()), run(genesis, 9, "a")
 	c := stepped(t, cfg, blocks...).c // the anchor is block 4
 	assign(t, c.base, tipOf(blocks[:2]))
-	for n, want := range map[chain.BlockNo]error{1: ErrNotFound, 2: disk.ErrCorrupt, 3: disk.ErrCorrupt, 5: disk.ErrCorrupt} {
+	for n := chain.BlockNo(1); n <= 5; n++ {
+		want := disk.ErrCorrupt
+		if n == 1 {
+			want = ErrNotFound
+		}
 		b := new(store.Batch)
 		b.Delete(c.disk.Key('b', n))
 		require.NoError(t, applied(ctx, cfg.Store, b, store.Durable))

@@ -198,7 +198,7 @@ func newServedCache() *cache.Cache[chain.Hash, chain.Block] {
 // lost tells a block that has left from one that is unreadable.
 func (c *database[S]) lost(ctx context.Context, h *chain.Header) (chain.Block, error) {
 	sel := c.sel.Load(ctx)
-	if i, ok := sel.find(h.Hash()); !ok && h.BlockNo() > sel.Fragment.Anchor().BlockNo || ok && i < 0 {
+	if _, ok := sel.find(h.Hash()); !ok && h.BlockNo() > sel.Fragment.Anchor().BlockNo {
 		return chain.Block{}, c.absent(h.Point())
 	}
 	stored, err := c.disk.Header(h.BlockNo())
