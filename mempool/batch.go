@@ -29,7 +29,7 @@ type Receipt struct {
 // for the journal, so that they share its syncs.
 func (p *pool[S, X]) SubmitBatch(ctx context.Context, raws [][]byte) []Receipt {
 	receipts := make([]Receipt, len(raws))
-	entries := make([]*local[X], len(raws)) // in the journal; nil if refused, or final already
+	entries := make([]*local[X], len(raws)) // in the journal; nil for a transaction that is not there
 
 	// posted are the undecided replacements just before the current transaction. settle decides them,
 	// given the index of that transaction. It must run before any other admission, which may depend on
