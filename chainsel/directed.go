@@ -89,7 +89,8 @@ func (t *selector[S]) prefer(ctx context.Context, branch []chain.Block) error {
 				return err
 			}
 		}
-		// A branch may begin with selected blocks below the finalized one. Ending there would roll it back.
+		// Chain.Prefer asks for blocks after the finalized one, but earlier ones get this far if they are
+		// selected. Ending at one of them would roll the finalized block back.
 		if b.Header.BlockNo() > t.final.BlockNo {
 			next.end = b.Header.Hash()
 		}
@@ -139,7 +140,9 @@ func (t *selector[S]) addToStep(ctx context.Context, step *directedStep, b chain
 
 // link puts a block into the volatile part, and returns an error unless it reaches the selection.
 func (t *selector[S]) link(b chain.Block) error {
-	if b.Header.BlockNo() <= t.final.BlockNo { // it is not selected, so it rivals a final block
+	// The caller has not found b in the selection, which reaches back only to its anchor. So b rivals
+	// a final block, or lies before the anchor, where even a true ancestor is refused.
+	if b.Header.BlockNo() <= t.final.BlockNo {
 		return t.conflict(b)
 	}
 	t.admit(b)

@@ -152,8 +152,9 @@ func readRecord(st store.Store, key []byte, into any) error {
 // signed returns the epoch as facts and decisions state it, with its era.
 func (e *Epoch) signed() uint64 { return wire.InEra(e.Number, e.era) }
 
-// checkEra refuses a decision that a restart of all members has abandoned. It must be above the tip.
-// A correct peer that has missed the restart sends such decisions.
+// checkEra refuses a decision that a restart of all members has abandoned. The caller must pass only
+// decisions above its tip, since the chain up to there rightly has those of earlier eras. A correct
+// peer that has missed the restart sends abandoned decisions, so the error is [p2p.Unproven].
 func checkEra(d *decisions.Decision, era uint64) error {
 	if wire.Era(d.Epoch) < era {
 		return p2p.Unproven(fmt.Errorf("%w: decision %d is of era %d, and a restart of all members has begun era %d",

@@ -41,7 +41,7 @@ type LogMemberStatus struct {
 
 // logActivity is what the ticks have observed.
 type logActivity struct {
-	heard   [2][]consensus.ID // before the last tick, and the one before
+	heard   [2][]consensus.ID // the peers heard in each of the last two periods between ticks, newest first
 	applied uint64
 	since   time.Time
 	stuck   int // ticks without a leader or progress
@@ -98,12 +98,16 @@ func (mon *logMonitor) tick(ctx context.Context) error {
 	}
 }
 
+// idle reports whether a lack of progress is normal, so that tick reports no stall. Having applied all
+// that is committed is not enough: the replica may lack a leader or a snapshot, or it may lead without
+// a quorum, which leaves Progress.Last uncommitted.
 func (mon *logMonitor) idle(tx *stm.Tx) bool {
 	_, led := mon.membership.Leader(tx)
 	return led && !mon.fetcher.needed(tx) && mon.core.Applied.Get(tx) >= max(mon.core.Committed.Get(tx), mon.core.Progress.Get(tx).Last)
 }
 
-// status returns the replica's Status, with what it is waiting for, if anything.
+// status returns the replica's Status. If it waits for several things, Waiting names only the first in
+// the order of the cases at the end.
 func (mon *logMonitor) status(tx *stm.Tx) Status {
 	id := mon.membership.identity.Get(tx)
 	activity := mon.activity.Get(tx)
@@ -112,7 +116,7 @@ func (mon *logMonitor) status(tx *stm.Tx) Status {
 	leader, hasLeader := mon.membership.Leader(tx)
 	r := id.Roster
 	s := Status{
-		Voting: id.Active() && r.Config.Has(id.Self.Number), // a learner is active too
+		Voting: id.Active() && r.Config.Has(id.Self.Number), // a learner is active; a removed member's number may be reused
 		Epoch:  logEpoch(r),
 		Height: mon.core.Applied.Get(tx),
 		Round:  mon.core.Leadership.Get(tx).Term,
@@ -132,6 +136,7 @@ func (mon *logMonitor) status(tx *stm.Tx) Status {
 
 	follows := hasLeader && !leads // a follower hears only its leader, and so misses nobody
 	present := func(peer consensus.ID) bool {
+		// A replica has no link to itself, which heardRecently would dereference.
 		return peer == mon.config.Self || follows || mon.heardRecently(tx, peer, activity)
 	}
 	for i, m := range r.Members {
@@ -153,9 +158,9 @@ func (mon *logMonitor) status(tx *stm.Tx) Status {
 	}
 
 	switch {
-	case !id.Active():
+	case !id.Active(): // this includes the zero roster, on which Joint must not be called below
 		s.Waiting = "a cluster to add this replica"
-	case mon.core.Stalled.Get(tx):
+	case mon.core.Stalled.Get(tx): // no leader is known then, which must not pass for an election
 		s.Waiting = "the disk"
 	case mon.fetcher.needed(tx):
 		s.Log.ReceivedBytes, s.Log.SnapshotBytes = mon.app.Get(tx).snapshots.Receiving(tx)

@@ -124,7 +124,11 @@ func (w *wakeup) hasEvent() bool {
 	return ofRules || ofPeers || ofApplication || ofOtherTasks || ofTimers
 }
 
-// active reports whether the rules have started and their table has not ended.
+// active reports whether the runner may plan jobs and take the input of peers.
+//
+// Before the rules have started, the gate lacks the stored and inherited facts. A plan would not see
+// which bodies they need, and a peer's copy of this member's own vote would look like a loss of data.
+// After the table has ended, the application and the backlog belong to the next runner.
 func (h *runner) active() bool { return h.started && !h.over }
 
 // serve handles events until the table ends.
@@ -213,7 +217,9 @@ func (h *runner) handle(ctx context.Context, w wakeup) error {
 		h.endForSwitch()
 	}
 	if h.backlog.Ready() && h.active() {
-		// Publish first, so that this replica's votes do not wait while it verifies those of others.
+		// Publish first, so that the output of the rules and the application does not wait while this
+		// replica verifies the votes of others. Only latency depends on it. Signatures that return from
+		// Config.Signer do not cause this early flush, so their votes may wait.
 		if len(w.fromRules) > 0 || w.finished != nil {
 			if err := h.flush(ctx); err != nil {
 				return err
@@ -258,7 +264,7 @@ func (h *runner) handleSignals(ctx context.Context, w *wakeup) {
 	}
 }
 
-// handleOwnOutput acts on what the signer, the rules and the application have returned.
+// handleOwnOutput acts on this replica's own results, which need no screening. It may end the table.
 func (h *runner) handleOwnOutput(ctx context.Context, w *wakeup) error {
 	for _, signed := range h.facts.unsigned.complete(w.signatures) {
 		if err := h.facts.send(ctx, signed.fact, signed.to, true); err != nil {
@@ -279,7 +285,7 @@ func (h *runner) handleOwnOutput(ctx context.Context, w *wakeup) error {
 // flush makes all that has been handled visible to the rules, the application and the peers, in
 // one transaction.
 func (h *runner) flush(ctx context.Context) error {
-	if h.active() {
+	if h.active() { // an inactive runner plans nothing, but still publishes its state
 		if err := h.plan(ctx); err != nil {
 			return err
 		}

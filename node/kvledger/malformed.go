@@ -66,13 +66,16 @@ func (l level) blameStruct(raw []byte, t reflect.Type, cause error, depth int) e
 		first := slices.Min(slices.Collect(maps.Keys(given))) // the text must not depend on map order
 		return fmt.Errorf("unknown field %.80q", first)
 	}
-	// Each field is valid alone. The map has hidden their order and any repetition.
+	// Each field is valid alone, so the fault is one that splitFields hides. The text assumes a wrong
+	// order or a repetition. It is also given for a key, or the head of a map or tuple, that is not in
+	// its shortest form.
 	return fmt.Errorf("want each field once, in canonical order: %w", cause)
 }
 
 // mustBeLeftOut reports whether part encodes a value for which the codec omits the field.
 func mustBeLeftOut(f roundtrip.Field, part []byte) bool {
-	// omitzero omits a nil slice or map but keeps an empty one, and part does not tell them apart.
+	// omitzero omits a nil slice or map but keeps an empty one, and part does not tell them apart. A
+	// type that is or contains a slice or map is recognized by not being comparable.
 	mayKeepEmpty := !f.HasOption("omitempty") && !f.Type.Comparable()
 	return !mayKeepEmpty && fmt.Sprintf("%x", part) == omittedEncoding(f)
 }

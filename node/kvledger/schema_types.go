@@ -140,7 +140,8 @@ func intKey(f roundtrip.Field) *int64 {
 	return &n
 }
 
-// omittedEncoding returns TypeField.Omit. It asks the codec, whose idea of "empty" has many cases.
+// omittedEncoding returns TypeField.Omit: in hex, the encoding of the value for which a map omits the
+// field, or "" if the field is required. It asks the codec, whose idea of "empty" has many cases.
 func omittedEncoding(f roundtrip.Field) string {
 	if !f.HasOption("omitempty") && !f.HasOption("omitzero") {
 		return ""
