@@ -51,14 +51,14 @@ func TestCommitTakesTheNextVersion(t *testing.T) {
 		{slow, []int{3, 1}, 4},
 		{slow, []int{1, 3}, 4},
 	} {
-		now := int(clockVersion())
+		now := int64(clockVersion())
 		var vars []*Var[int]
 		for _, ticks := range c.ticks {
-			vars = append(vars, varAt(uint64(now+ticks*tick)))
+			vars = append(vars, varAt(uint64(now+int64(ticks)*tick)))
 		}
 		c.commit(vars)
 		for _, v := range vars {
-			require.EqualValues(t, now+c.want*tick, v.c.lock.Load(), "case %d", i)
+			require.EqualValues(t, now+int64(c.want)*tick, v.c.lock.Load(), "case %d", i)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 var (
 	refusalName      = regexp.MustCompile(`^(Errorf|errors\.New)$|^[eE]rr[A-Z]|[a-z]Error$|^(?i:violat|refus|reject|invalid|corrupt|malformed|ban$)`)
 	verificationName = regexp.MustCompile(`(?i)verif|^check|^valid(ate|$)|^isValid|authori[sz]e`)
-	lookalikeName    = regexp.MustCompile(`(?i)^check(point|sum|out)`)
+	lookalikeName    = regexp.MustCompile(`^[cC]heck(point|sum|out)`)
 	errorName        = regexp.MustCompile(`^(err|errors|cause|Cause)$|Err$`)
 	iterationName    = regexp.MustCompile(`^(yield|visit)$`)
 	boundName        = regexp.MustCompile(`^max.|Max|[lL]imit`)

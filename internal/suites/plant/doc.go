@@ -68,7 +68,8 @@
 // Checks are recognized by their syntax and names, so some entries are no checks. Many drops are only
 // shortcuts. The list lacks code outside of function declarations, a refusal after a loop, a drop that
 // also counts or logs, and a case that must return and has no error. It also lacks a comparison, min or
-// max whose operands might all be constant, which includes imported variables.
+// max whose operands might all be constant, which includes imported variables, and a comparison of
+// times by Before, After or env.Reached.
 //
 // A mutant that has lost a bound can allocate until its test times out, so limit the memory of a survey.
 // A test that runs the go command itself builds the code without mutants.

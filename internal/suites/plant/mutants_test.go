@@ -94,6 +94,8 @@ func TestWrongChecks(t *testing.T) {
 		`if !key.Verify(m) { return }`:                   {"inversion !key.Verify(m)"},
 		`if _, err := check(m); err != nil { return }`:   {"inversion err != nil"},
 		`if strict { if verify(m) != nil { return } }`:   {"inversion strict", "inversion verify(m) != nil"},
+		`if err := cmp.Or(check(m), e); err != nil {}`:   {"inversion err != nil"},
+		`if err := checkPointers(m); err != nil {}`:      {"inversion err != nil"},
 		`ok := check(m); if other { use(ok) }`:           nil,
 		`if err := checkpoint(m); err != nil { return }`: nil,
 	} {

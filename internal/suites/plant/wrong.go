@@ -92,7 +92,7 @@ func inversionSites(setup ast.Stmt, condition ast.Expr, body []ast.Stmt) []site 
 // testsVerification reports whether a condition reads the last result of a verification in setup.
 func testsVerification(setup ast.Stmt, condition ast.Expr) bool {
 	assignment, assigns := setup.(*ast.AssignStmt)
-	if !assigns || !isVerification(assignment.Rhs[0]) {
+	if !assigns || !verifies(assignment.Rhs[0]) {
 		return false
 	}
 	result := types.ExprString(assignment.Lhs[len(assignment.Lhs)-1])
