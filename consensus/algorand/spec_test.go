@@ -18,7 +18,10 @@ import (
 	"github.com/synodkit/synod/sim"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 func TestModels(t *testing.T) {
 	for _, m := range Spec().Models {

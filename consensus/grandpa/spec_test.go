@@ -24,7 +24,10 @@ func TestSlowLinksDoNotHalt(t *testing.T) {
 	}
 }
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 func TestModels(t *testing.T) {
 	for _, m := range Spec().Models {

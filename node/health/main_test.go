@@ -3,7 +3,11 @@ package health_test
 import (
 	"testing"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/registry/registrytest"
@@ -17,7 +18,10 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 func TestGuardAcceptsOnlyTheNewestStore(t *testing.T) {
 	ctx, path, st, g := t.Context(), filepath.Join(t.TempDir(), "generation"), store.NewMemory(), genesisAt(time.Unix(1e9, 0))
