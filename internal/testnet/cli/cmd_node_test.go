@@ -35,9 +35,16 @@ type spawned struct {
 // spawn starts a node from its folder and waits until it answers.
 func spawn(t *testing.T, dir string, args ...string) *spawned {
 	t.Helper()
+	return spawnWithEnv(t, nil, dir, args...)
+}
+
+// spawnWithEnv is spawn with further environment variables. Unlike t.Setenv, it suits a parallel test.
+func spawnWithEnv(t *testing.T, variables []string, dir string, args ...string) *spawned {
+	t.Helper()
 	self, err := os.Executable()
 	require.NoError(t, err)
 	s := &spawned{cmd: exec.Command(self, append([]string{"node", "--home", dir}, args...)...), stdout: newOutput(), stderr: new(bytes.Buffer)}
+	s.cmd.Env = append(os.Environ(), variables...)
 	s.cmd.Stdout, s.cmd.Stderr = s.stdout, s.stderr
 	require.NoError(t, s.cmd.Start())
 	t.Cleanup(func() { _ = s.cmd.Process.Kill(); _ = s.cmd.Wait() }) // for a test that fails

@@ -132,6 +132,7 @@ func TestRestoreFromAnotherMember(t *testing.T) {
 }
 
 func TestConsensusComesFromTheDirectory(t *testing.T) {
+	t.Parallel()
 	protocolOf := func(nodeDir string, args ...string) string {
 		n := spawn(t, nodeDir, args...)
 		defer n.end(t, syscall.SIGTERM)

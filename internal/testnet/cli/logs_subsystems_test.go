@@ -16,9 +16,8 @@ import (
 // and component in the log, such as "synod chain".
 func loggedSources(t *testing.T, levels string) []string {
 	_, folders := initFolders(t, 1, "--consensus", "tendermint")
-	t.Setenv("GOLOG_LOG_LEVEL", levels)
-	t.Setenv("GOLOG_LOG_FMT", "json")
-	n := spawn(t, folders[0], "--http", "127.0.0.1:0")
+	variables := []string{"GOLOG_LOG_LEVEL=" + levels, "GOLOG_LOG_FMT=json"}
+	n := spawnWithEnv(t, variables, folders[0], "--http", "127.0.0.1:0")
 	statusAbove(t, n, 2)
 	require.NoError(t, n.cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(t, n.cmd.Wait(), n.stderr)
@@ -43,6 +42,7 @@ func TestEachComponentHasASubsystem(t *testing.T) {
 		"info,synod=error":                        {"synod/health"},
 	} {
 		t.Run(levels, func(t *testing.T) {
+			t.Parallel()
 			require.Equal(t, want, loggedSources(t, levels))
 		})
 	}

@@ -93,6 +93,7 @@ func TestRetainNeedsALedgerThatSavesItsState(t *testing.T) {
 }
 
 func TestAFlagOfZeroOverridesTheFile(t *testing.T) {
+	t.Parallel()
 	dir, folders := initFolders(t, 1, "--slot", "20ms", "--retain", "10", "--snapshot-every", "4")
 	path := filepath.Join(folders[0], home.ConfigFile)
 	require.NoError(t, os.WriteFile(path, withSetting(fileText(t, path), `"depth": 4000000000`), 0o600))
