@@ -130,6 +130,7 @@ func TestQuorumOfFoundersDecidesSkipIndexes(t *testing.T) {
 }
 
 func TestOutvotedFounderYieldsOnlyToTheQuorum(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, firstRuns := range map[string]bool{"the first is outvoted too": true, "the first is down": false} {
 		t.Run(name, func(t *testing.T) {
 			everyLog(t, func(w *world) {

@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/stm"
@@ -34,6 +35,7 @@ func (m *testMember) restore(cluster string, backup []byte) error {
 }
 
 func TestBackupMovesBetweenProtocols(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, durable := range []bool{false, true} {
 		simulate(t, 1, raft.Protocol(), func(w *world) {
 			w.durable = durable
@@ -191,6 +193,7 @@ func (m *testMember) imagesDuring(f func()) (images [][]*simdisk.Disk) {
 }
 
 func TestCrashAtEachStepOfARestore(t *testing.T) {
+	long.SkipUnlessWide(t)
 	everyProtocol(t, func(w *world) {
 		for _, w.durable = range []bool{false, true} {
 			old, m := w.newMember(), w.newMember()

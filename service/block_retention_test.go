@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/service/internal/session"
 )
 
@@ -47,6 +48,7 @@ func TestFaultyVoterCannotTurnRetentionOn(t *testing.T) {
 }
 
 func TestFaultyVoterCannotExceedTheRetention(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, durable := range []bool{false, true} {
 		everyByzantine(t, func(w *world) {
 			w.durable = durable

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/stm"
@@ -192,6 +193,7 @@ func TestInterruptedRestoreOfADumpIsRepeated(t *testing.T) {
 }
 
 func TestFailingSnapshotIsAWarning(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, step := range []string{"open", "save"} {
 		everyProtocol(t, func(w *world) {
 			files := w.useDatabases()
@@ -220,6 +222,7 @@ func TestFailingSnapshotIsAWarning(t *testing.T) {
 }
 
 func TestWaitingEntriesShareACommit(t *testing.T) {
+	long.SkipUnlessWide(t)
 	everyLog(t, func(w *world) {
 		w.useDefaultSnapshots()
 		files := w.useDatabases()
@@ -288,6 +291,7 @@ func TestReopenedMachineHasNoDiscardedCommand(t *testing.T) {
 
 // A repeated key changes the position in the records, although it is no command.
 func TestRecordsInADumpRaiseNoAlarm(t *testing.T) {
+	long.SkipUnlessWide(t)
 	everyProtocol(t, func(w *world) {
 		w.config.Canonical = true
 		files := w.useDatabases()

@@ -83,6 +83,7 @@ func charging(version uint64, price int) program {
 
 // The steps are those of the guide: a round from version 0 to 1, and then a build that changes Apply by mistake.
 func TestDivergenceDuringARolloutAdvisesARollback(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, upgraded := range map[string]int{"the first member": 1, "a quorum": 2} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 1, raft.Protocol(), func(w *world) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/sim/simdisk"
 )
 
@@ -135,6 +136,7 @@ func TestLearnerVotesOnlyOnceItHasTheState(t *testing.T) {
 }
 
 func TestUnfitLearnerIsNotPromoted(t *testing.T) {
+	long.SkipUnlessWide(t)
 	everyProtocol(t, func(w *world) {
 		w.noSnapshots()
 		w.program = storing("alice")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/registry"
@@ -58,6 +59,7 @@ func TestAnOlderStoreIsRefused(t *testing.T) {
 }
 
 func TestGenerationDirRevealsACopyOfTheDirectory(t *testing.T) {
+	long.SkipUnlessWide(t)
 	c, _ := soleMember(t, t.TempDir())
 	setBack(t, c, c.Dir)
 	require.ErrorIs(t, second(openOnce(t, c)), ErrDataLost)

@@ -192,6 +192,7 @@ func TestEarlierSlowCommandsRefuseNoBurst(t *testing.T) {
 }
 
 func TestDelayIsNoOverload(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const calls = 600
 	for name, c := range map[string]struct {
 		delay time.Duration

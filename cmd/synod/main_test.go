@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/examples/stake"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet"
@@ -152,6 +153,7 @@ func TestStoredGasperLeaksForDays(t *testing.T) {
 }
 
 func TestRunningGasperKeepsItsLeak(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const flags = "--consensus gasper --nodes 1 --slot 100ms --base-port 0 --dashboard-port 0 --data-dir"
 	for stored, founder := range map[string]ledger{"gasper": plain(), "gasper-4-4294967296": program()} {
 		dir := t.TempDir()

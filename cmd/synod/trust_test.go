@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/examples/stake"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger"
@@ -18,6 +19,7 @@ import (
 
 // The full node has an empty store, so under the command node it would need a pin.
 func TestUpRunsAChainThatIsOlderThanItsTrustPeriod(t *testing.T) {
+	long.SkipUnlessWide(t)
 	app := stake.AppV1()
 	app.TrustPeriod = 14 * 24 * time.Hour
 	l := recommended.Apply(app.Spec())

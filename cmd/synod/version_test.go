@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/examples/stake"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/node/health"
@@ -115,6 +116,7 @@ func failingProxy(t *testing.T, port int, deliver bool) string {
 }
 
 func TestRepeatAfterAnUpgradeDoesNotPayTwice(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Chdir(t.TempDir())
 	port := testport.Reserve(t, 2)
 	run(t, program(), fmt.Sprintf("init --out net --nodes 1 --slot 100ms --http-port %d --p2p-port %d", port, port+1))

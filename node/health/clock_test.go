@@ -6,10 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node/health"
 )
 
 func TestAValidatorBehindSentriesReportsItsWrongClock(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, skew := range []time.Duration{-10 * time.Second, 10 * time.Second} {
 		simulate(t, "tendermint", 4, 2, func(n network) {
 			n.Topology(func(_, to int) bool { return to >= 4 })

@@ -125,6 +125,7 @@ func (n network) replayFromValidator() {
 }
 
 func TestNewSentryTakesASnapshotIfItsReplayEnds(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, "tendermint", 4, 1, func(n network) {
 		n.outlastSentry(func(*config) {})
 		n.At[sentry].Join = true

@@ -4,11 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node/hosted"
 )
 
 // A peer that has pruned, and that the archive has not configured, connects first.
 func TestNewArchiveWaitsForItsConfiguredPeer(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, "tendermint leaderschedule", func(c *cluster) {
 		c.Tune = func(i int, cfg *config, _ *hosted.Config) {
 			if i < validators {

@@ -31,6 +31,7 @@ func (c *paddedCluster) blocksForFees(limit int) (blocks int) {
 
 // The backlog has the bytes of two blocks, and the work of forty.
 func TestHighFeeOvertakesABacklogUnderADAG(t *testing.T) {
+	long.SkipUnlessWide(t)
 	forDAGs(t, paddedPlan{work: 12}, func(t *testing.T, c *paddedCluster) {
 		c.Start(c.All()...)
 		c.Reach(1, c.All()...)
@@ -75,6 +76,7 @@ func (c *paddedCluster) storedBytes(i int) (sum int) {
 // Three keys with a billionth of the stake each stuff their batches. The network begins with the rules of
 // v0.4.0, which member 1 is limited to, and switches when its operators ask.
 func TestLightSeatsTakeNoDAGBlocksAfterTheSwitch(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const heavy = 250_000_000
 	forDAGs(t, paddedPlan{weights: []uint64{heavy, heavy, heavy, heavy, 1, 1, 1}, work: 12}, func(t *testing.T, c *paddedCluster) {
 		nonce := func(ctx context.Context) uint32 {

@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/harness/nodetest"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/hosted"
@@ -70,6 +71,7 @@ func (c *cluster) convicts(e *node.Engine, a, b light.Certificate) bool {
 }
 
 func TestSignaturesForLostHeightsDoNotCount(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, test := range []struct {
 		rules  uint32
 		height chain.BlockNo // of the backup
@@ -119,6 +121,7 @@ func TestSignaturesForLostHeightsDoNotCount(t *testing.T) {
 // The backup is taken as an epoch begins, which under Gasper is during the handover. Node 4 then replays
 // the chain, and node 5 joins by state sync. Both would refuse proposals if they had other leaders.
 func TestChainGoesOnThroughASwitchAndTwoRestores(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, bft+moreBFT+" gasper mysticeti bullshark grandpa-babe", func(c *cluster) {
 		versions := host.VersionConfig{Ceiling: new(uint32(1))}
 		c.Tune = func(_ int, _ *config, h *hosted.Config) { h.Versions = versions }

@@ -71,6 +71,7 @@ func TestForksWithValidatorChangesAndStateSync(t *testing.T) {
 }
 
 func TestRejoinNeedsFinalBlocksOfLaterSlots(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, "gasper", func(c *cluster) {
 		c.Tune = func(_ int, cfg *config, _ *hosted.Config) { cfg.K = 64 }
 		c.slots(time.Second, 1000)

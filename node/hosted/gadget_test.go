@@ -211,6 +211,7 @@ func TestGadgetUnderRandomFaults(t *testing.T) {
 }
 
 func TestGadgetVoterRejoinsFromACheckpoint(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, sample("grandpa-leaderschedule", gadgets), func(c *cluster) {
 		c.Start(0, 1, 2, 3)
 		c.finalizeSame(1, 0)

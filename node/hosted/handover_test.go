@@ -225,6 +225,7 @@ func TestGasperHandoverSurvivesRestarts(t *testing.T) {
 }
 
 func TestHaltedGasperFinalizesItsLastBlocks(t *testing.T) {
+	long.SkipUnlessWide(t)
 	rewardPlan{engine: engineOf("gasper"), weights: equalStake(3), every: 30}.run(t, func(c *rewardCluster) {
 		for _, haltAt := range []chain.BlockNo{5, 8} { // a change of validators lies between
 			c.Tune = func(_ int, cfg *rewardConfig, _ *hosted.Config) { cfg.HaltAt = haltAt }

@@ -20,6 +20,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/harness/nodetest"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/stm"
@@ -134,6 +135,7 @@ func TestBlocksFollowAsFastAsConsensusAllows(t *testing.T) {
 
 // Every block of a mostly idle chain has the time at which it was needed.
 func TestWrongClockDoesNotMoveBlockTime(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, corrected := range []bool{true, false} {
 		for _, skew := range []time.Duration{20 * time.Second, -20 * time.Second} {
 			protocols := map[bool]string{true: sample("jolteon", decided), false: sample("tendermint", bft)}[corrected]

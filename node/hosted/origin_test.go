@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/consensus/grandpa"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/harness/nodetest"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
@@ -151,6 +152,7 @@ func (n withoutOrigins) Accept(ctx context.Context) (p2p.Incoming, error) {
 
 // Node 4 misses the restore, and is never upgraded.
 func TestRestoreByAReleaseWithoutOriginsUpgradesNodeByNode(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, "tendermint", func(c *cluster) {
 		released := []int{1, 2, 3, 4}
 		c.BeforeStart = func(i int, cfg *config) {

@@ -156,6 +156,7 @@ func TestValidatorRejoinsFromCheckpoint(t *testing.T) {
 
 // The stake changes in nearly every block while nodes lose power, often just as they store one.
 func TestPowerLossDuringValidatorChanges(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, sample("tendermint", bft+moreBFT), func(c *cluster) {
 		c.slots(time.Second, 1)
 		c.Tune = func(_ int, cfg *config, _ *hosted.Config) { cfg.Retain = 12 }

@@ -89,6 +89,7 @@ func TestNodeKeepsTryingWhileItsPeerLacksACertificate(t *testing.T) {
 
 // Transfers between two accounts keep the state's size constant, so the stores must not grow.
 func TestDiskUseIsFlat(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, sample("jolteon raft", every+more), func(c *cluster) {
 		voters := long.N(2, validators)
 		c.Genesis.Keys = c.Genesis.Keys[:voters]

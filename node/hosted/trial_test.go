@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/p2p"
@@ -71,6 +72,7 @@ func (c *cluster) outrun(beforeMeeting func()) {
 }
 
 func TestFollowerOfATrialStaysAwayFromTheLiveValidators(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, "mysticeti tendermint raft gasper grandpa-babe bullshark", func(c *cluster) { c.outrun(func() {}) })
 }
 
@@ -120,6 +122,7 @@ func TestClaimOfARestoreStopsTheStoresThatCanFollowIt(t *testing.T) {
 
 // Node 3 has seen later elections.
 func TestLogWithoutAnEraRefusesConflictingBlocks(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, "zab raft kraft", func(c *cluster) {
 		backup := c.oldBackup(0, 1, 2, 3)
 		for range 3 {

@@ -185,6 +185,7 @@ func TestFollowerForgetsTheUndecidedVotesOfABackup(t *testing.T) {
 
 // The restore drops the block whose decision was being applied, and keeps that decision's proof.
 func TestAllMembersRestartFromACheckpointInsideADecision(t *testing.T) {
+	long.SkipUnlessWide(t)
 	open := func(_ context.Context, g chain.Genesis, _ store.Store) (core.Config, error) { return core.NewConfig(g) }
 	for name, p := range map[string]host.Protocol{
 		"jolteon": jolteon.Protocol(), "broadcast": jolteon.BroadcastVotes.Protocol(), "leader": jolteon.LeaderVotes.Protocol(),

@@ -105,6 +105,7 @@ func TestPinBindsAReplay(t *testing.T) {
 }
 
 func TestPinBindsAReplayWithoutATrustPeriod(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, test := range map[string]struct {
 		protocol string
 		misled   time.Duration // how long only the false history is on offer
@@ -153,6 +154,7 @@ func TestPinBindsAReplayWithoutATrustPeriod(t *testing.T) {
 }
 
 func TestPinBindsAReplayFromPeersWithOnlyChainSync(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, test := range []struct{ protocol, pin string }{{"leaderschedule", "block"}, {"leaderschedule", "node"}, {"praos", "node"}} {
 		t.Run(test.protocol+" "+test.pin, func(t *testing.T) {
 			simulateNamed(t, test.protocol, func(c *cluster) {
@@ -267,6 +269,7 @@ func (c *cluster) deleteKeys(i int, prefix string) {
 
 // Node 0 was the only validator. It hides that node 1 has taken over, and certifies true blocks alone.
 func TestSnapshotNeedsTheTransitionsToItsValidators(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, name := range []string{"join", "catch-up", "restart"} {
 		t.Run(name, func(t *testing.T) {
 			simulateNamed(t, "mysticeti", func(c *cluster) {

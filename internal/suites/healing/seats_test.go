@@ -82,6 +82,7 @@ func (c *cluster) reported(i int, kind health.Kind) health.Condition {
 }
 
 func TestLightSeatsMakeNobodyUnready(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, lie := range map[string]progressAnswer{"far ahead": farAhead, "another fork": anotherFork} {
 		t.Run(name, func(t *testing.T) {
 			simulateNamed(t, "tendermint", func(c *cluster) {
@@ -99,6 +100,7 @@ func TestLightSeatsMakeNobodyUnready(t *testing.T) {
 
 // One validator has too little weight for a quorum, so even the smallest are heavy.
 func TestManySmallValidatorsDoNotOutvoteAConfiguredPeer(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulateNamed(t, "tendermint", func(c *cluster) {
 		l := withLiars(c)
 		c.Genesis.Weights = []uint64{90, 10, 10, 10}
@@ -111,6 +113,7 @@ func TestManySmallValidatorsDoNotOutvoteAConfiguredPeer(t *testing.T) {
 }
 
 func TestAFormerValidatorIsNotBelieved(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulateNamed(t, "tendermint", func(c *cluster) {
 		l := withLiars(c)
 		seats := c.addSeats(2, 1000, 0, joiner)

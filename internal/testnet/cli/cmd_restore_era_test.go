@@ -6,11 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/testnet/folder"
 )
 
 func TestRestoresOfAllMembersReuseNoEra(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dir, folders := initFolders(t, 1, "--consensus", "tendermint")
 	saved := filepath.Join(t.TempDir(), "saved")

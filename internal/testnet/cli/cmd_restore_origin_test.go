@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -35,6 +36,7 @@ func TestOperatorSeesWhatIsRestored(t *testing.T) {
 
 // The survivor keeps its store. It must show no origin, since wallets take all blocks above one for lost.
 func TestNodeThatFollowsARestoreShowsItsEra(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dir, folders := initFolders(t, 2, "--consensus", "raft")
 	saved := filepath.Join(t.TempDir(), "saved")

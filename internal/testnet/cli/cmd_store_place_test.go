@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/store"
 )
@@ -69,6 +70,7 @@ func TestForgottenDataDirectoryIsNamed(t *testing.T) {
 }
 
 func TestAStoreThatWasCopiedToADataDirectoryIsNotUsedAgain(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dir, folders := initFolders(t, 1, "--consensus", "tendermint")
 	nodeDir := folders[0]
@@ -108,6 +110,7 @@ func TestACopyThatTheFolderHasOvertakenIsRefused(t *testing.T) {
 }
 
 func TestARestoredDataDirectoryOutranksAnOldFolder(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	_, folders := initFolders(t, 1, "--consensus", "raft")
 	nodeDir := folders[0]
@@ -126,6 +129,7 @@ func TestARestoredDataDirectoryOutranksAnOldFolder(t *testing.T) {
 }
 
 func TestReplaceKeepsALinkedStoreOnItsVolume(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	_, folders := initFolders(t, 1, "--consensus", "raft")
 	nodeDir := folders[0]

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -92,6 +93,7 @@ func newStalledUser(t *testing.T) payingUser {
 }
 
 func TestNamedPaymentNeitherBlocksNorReplacesAnother(t *testing.T) {
+	long.SkipUnlessWide(t)
 	u := newStalledUser(t)
 	u.interrupt(payBob+"PORT --payment-id lost", false)
 	rival := strings.Fields(u.ok(payBob + "PORT --amount 6"))[0]
@@ -125,6 +127,7 @@ func TestNamedPaymentNeitherBlocksNorReplacesAnother(t *testing.T) {
 }
 
 func TestUnnamedPaymentDoesNotMergeWithANamedOne(t *testing.T) {
+	long.SkipUnlessWide(t)
 	u := newPayingUser(t, paymentLedger(t, 0), "50ms")
 	u.interrupt(payBob+"PORT --payment-id a", false)
 	u.fails(payBob+"PORT", "an equal payment with a name")
@@ -134,6 +137,7 @@ func TestUnnamedPaymentDoesNotMergeWithANamedOne(t *testing.T) {
 }
 
 func TestNamedPaymentSuitsEachVersion(t *testing.T) {
+	long.SkipUnlessWide(t)
 	type withMemo struct {
 		To     string
 		Amount uint64
@@ -155,6 +159,7 @@ func TestNamedPaymentSuitsEachVersion(t *testing.T) {
 }
 
 func TestActionsFieldWinsOverThePaymentFlag(t *testing.T) {
+	long.SkipUnlessWide(t)
 	type invoice struct {
 		Reference string `flag:"payment-id"`
 	}
@@ -172,6 +177,7 @@ func TestActionsFieldWinsOverThePaymentFlag(t *testing.T) {
 
 // A reset returns to the exported state, which holds the effects of the earlier network's payments.
 func TestResetForgetsOnlyTheNamesOfItsOwnChain(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	u := &walletUser{T: t, dir: t.TempDir(), port: testport.Reserve(t, 2)}
 	install(u, gifts(1))

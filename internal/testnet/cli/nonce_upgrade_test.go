@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/node/kvledger"
@@ -47,6 +48,7 @@ func TestRepeatFindsAPaymentFromBeforeANewDefaultFee(t *testing.T) {
 
 // Behind a load balancer, one node shows the new version, and the next the old transaction's nonce as free.
 func TestRepeatAfterAnUpgradeTakesNoFreeNonceAsProof(t *testing.T) {
+	long.SkipUnlessWide(t)
 	u := newUpgradingUser(t, 0)
 	u.payBeforeAnUpgrade()
 	u.fails(payBob+u.proxy("/account/", func(w http.ResponseWriter, _ *http.Request) {
@@ -56,6 +58,7 @@ func TestRepeatAfterAnUpgradeTakesNoFreeNonceAsProof(t *testing.T) {
 }
 
 func TestRepeatFindsAPaymentOfALaterVersion(t *testing.T) {
+	long.SkipUnlessWide(t)
 	u := newUpgradingUser(t, 0)
 	u.upgrade()
 	u.payUnnoticed(http.StatusBadGateway)
@@ -64,6 +67,7 @@ func TestRepeatFindsAPaymentOfALaterVersion(t *testing.T) {
 }
 
 func TestPaymentThatAnUpgradeHasRefusedIsMadeAgain(t *testing.T) {
+	long.SkipUnlessWide(t)
 	u := newUpgradingUser(t, 7)
 	u.upgrade()
 	u.fails(payBob+"PORT --app-version 0", kvledger.ErrVersion.Error())

@@ -44,6 +44,7 @@ func hideLocks(t *testing.T, n *spawned, dir string) {
 }
 
 func TestCommandsSpareANodeWithHiddenLocks(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dir, folders := initFolders(t, 1, "--consensus", "tendermint")
 	nodeDir := folders[0]

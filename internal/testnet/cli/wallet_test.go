@@ -172,6 +172,7 @@ func TestScenarioReportsAFailedReceipt(t *testing.T) {
 }
 
 func TestScenarioAndLoadSignForTheVersionInForce(t *testing.T) {
+	long.SkipUnlessWide(t)
 	u := newWalletUser(t)
 	const play = "scenario DIR/steps.yaml --nodes 1 --consensus tendermint --slot 50ms --base-port 0 --data-dir DIR/kept"
 	u.write("steps.yaml", "steps:\n- tx: {send: {from: alice}}\n- load: 20\n- expect: {transactions: 2}")
@@ -204,6 +205,7 @@ func TestFileOfAnInterruptedEncryptionIsNoAccount(t *testing.T) {
 }
 
 func TestEncryptedKeySignsOnlyWithItsPassphrase(t *testing.T) {
+	long.SkipUnlessWide(t)
 	u := newWalletUser(t)
 	plain, signed := u.read(aliceFile), u.ok(signOffline)
 	u.write("right", "correct horse \r\n")
