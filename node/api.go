@@ -48,7 +48,8 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, cfg Config[S, X]) (
 // A sentry, which is a node with Config.PrivatePeers, gets the zero Tip and no error, so that Start fetches
 // all blocks for its validator. The running node takes a snapshot if its peers turn out to lack some. Join itself
 // takes one for a sentry only with Config.Retain, a pin or CatchUpConfig.Manual, if its ledger halts at the genesis,
-// or if its engine needs Engine.Suspend and has none.
+// or if its engine needs Engine.Suspend and has none. If the ledger refuses a block from before that Join, or halts
+// there, the node ends with an error that asks for a restart. The next Join then replaces the stored blocks by a snapshot.
 //
 // A large state comes in parts from several peers, and a later Join resumes it. Join asks a peer that is
 // busy or loses its connection again, until a minute passes without progress, which Config.Health shows.

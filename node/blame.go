@@ -125,6 +125,10 @@ func (c *conduct) report(ctx context.Context, v *p2p.Violation) {
 		c.alerts.warn(ctx, "root", PeerEvent{Kind: Disagreed, Peer: v.Peer, Err: v.Err})
 		return
 	}
+	if c.excusedByReplay(ctx, v) {
+		c.alerts.warn(ctx, "replay", PeerEvent{Kind: Disagreed, Peer: v.Peer, Err: v.Err})
+		return
+	}
 	if peers.PenaltyOf(v.Kind) == peers.Slowness {
 		if c.essential(ctx, v.Peer) {
 			c.cfg.Network.Disconnect(v.Peer, p2p.CodeShutdown)

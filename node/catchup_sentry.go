@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -11,30 +10,20 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
 )
-
-// replayKey holds the slot in which [Join] has left a sentry to replay the chain, in 8 bytes.
-const replayKey = "node/replay"
-
-func (c *settings) recordReplay(ctx context.Context) error {
-	b := new(store.Batch)
-	b.Put([]byte(replayKey), binary.BigEndian.AppendUint64(nil, uint64(c.Genesis.SlotAt(env.Now(ctx)))))
-	return writeVisible(ctx, c.Store, b)
-}
 
 // replayHasFailed reports whether the replay that [Join] has chosen is stuck before the time of that choice.
 // The operator has then asked for a snapshot and not for an archive, so the blocks may be given up.
 func (c *catchUp) replayHasFailed(ctx context.Context) bool {
-	raw, _ := c.cfg.Store.Get([]byte(replayKey)) // the chain reports a failed store
-	if len(raw) != 8 || len(c.cfg.PrivatePeers) == 0 {
+	until := c.cfg.recordedReplay().until
+	if until == 0 {
 		return false
 	}
 	if env.Now(ctx).Sub(c.stalledSince) < archivePatience { // a peer with all blocks may be restarting
 		return false
 	}
 	final, _ := stm.Query(ctx, c.view.Finalized) // never waits
-	return final.Point.Slot < chain.Slot(binary.BigEndian.Uint64(raw))
+	return final.Point.Slot < until
 }
 
 // behindSentries reports whether the node has a key, and is stranded by configured peers that are no

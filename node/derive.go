@@ -79,7 +79,7 @@ func (pr *proposer) derive(ctx context.Context, slot chain.Slot, txs [][]byte) (
 		return chain.Block{}, err
 	}
 	if d.Block.Header == nil {
-		return chain.Block{}, fmt.Errorf("node: the ledger accepts no block after %v, not even an empty one: %w", b.On.Tip, d.Err)
+		return chain.Block{}, fmt.Errorf("%w after %v, not even an empty one: %w", errNoBlock, b.On.Tip, d.Err)
 	}
 	if err := pr.omitted.note(ctx, b.Pool, b.Omitted(entries, d.Block.Body)); err != nil {
 		return chain.Block{}, err

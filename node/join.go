@@ -61,7 +61,9 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 	if err := j.installer.finish(ctx); err != nil {
 		return at, err
 	}
-	if begun, err := chainsel.Begun(j.view.chainConfig()); begun || err != nil {
+	refused := j.view.openReplay(ctx).refused
+	begun, err := chainsel.Begun(j.view.chainConfig())
+	if begun && !refused || err != nil {
 		return at, err
 	}
 	if err := j.sync.trust.checkEngine(); err != nil {
@@ -76,10 +78,10 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 	if err := j.sync.trust.checkPeriod(env.Now(ctx)); err != nil {
 		return at, pinMissing{fmt.Errorf("%w; %s", err, cfg.pinRemedy())}
 	}
-	if cfg.replaysForPrivatePeers() {
-		return at, cfg.recordReplay(ctx)
+	if cfg.replaysForPrivatePeers() && !refused {
+		return at, cfg.recordReplay(ctx, replay{until: cfg.Genesis.SlotAt(env.Now(ctx))})
 	}
-	if err := cmp.Or(j.installer.certificates.Clear(ctx), j.sync.load()); err != nil {
+	if err := j.prepare(ctx, begun); err != nil {
 		return at, err
 	}
 	j.sync.trust.mayVoteAfter = j.refuseValidator
@@ -103,6 +105,17 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 		return chain.Tip{}, fmt.Errorf("%w; while trying again: %w", j.failed, err)
 	}
 	return chain.Tip{}, err
+}
+
+// prepare takes up an earlier download. The chain of a refused replay keeps its certificates, since no
+// peer may have a snapshot, and only a snapshot beyond its tip can skip the refused block.
+func (j *joiner) prepare(ctx context.Context, begun bool) error {
+	if !begun {
+		return cmp.Or(j.installer.certificates.Clear(ctx), j.sync.load())
+	}
+	ends, _, err := j.view.stored().Ends()
+	j.sync.trust.above = ends.Tip.BlockNo
+	return cmp.Or(err, j.sync.load())
 }
 
 // replaysForPrivatePeers reports whether the node is a sentry that is to fetch all blocks, because its
@@ -175,10 +188,11 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 	return at, err
 }
 
-// worthWaiting reports whether a failure outlasts joinPatience only because the state is large.
+// worthWaiting reports whether a failure outlasts joinPatience only because the state is large,
+// or because the next snapshot is not due yet.
 // Without a pin, the caller can replay the chain instead of waiting for the downloads of others.
 func (j *joiner) worthWaiting(failure error) bool {
-	return errors.Is(failure, errMeasuring) || errors.Is(failure, errBusy) && j.sync.trust.pinned()
+	return errors.Is(failure, errMeasuring) || errors.Is(failure, errSnapshotBehind) || errors.Is(failure, errBusy) && j.sync.trust.pinned()
 }
 
 // describe returns the error of a join in which all peers have failed.

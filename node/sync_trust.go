@@ -151,7 +151,11 @@ func (v *syncTrust) target(ctx context.Context, peer p2p.PeerID, s chain.Snapsho
 		return nil, fmt.Errorf("node: the peer's snapshot is of block %d, and this node is configured to halt at %d", h.BlockNo(), limit)
 	}
 	if h.BlockNo() <= v.above {
-		return nil, fmt.Errorf("node: the peer's snapshot is of block %d, want one above %d", h.BlockNo(), v.above)
+		err := fmt.Errorf("node: the peer's snapshot is of block %d, want one above %d", h.BlockNo(), v.above)
+		if v.pruning == nil && v.above > 0 { // only the Join after a refused replay has blocks
+			err = transient{fmt.Errorf("%w: %w", err, errSnapshotBehind)}
+		}
+		return nil, err
 	}
 	if rooted := v.cfg.extensions.Rooted; rooted != nil {
 		if _, ok := rooted.BlockRoot(s.After); !ok {
