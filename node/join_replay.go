@@ -15,8 +15,10 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/p2p/peersharing"
 	"github.com/synodkit/synod/p2p/statesync"
+	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -201,11 +203,20 @@ func (w replayWatch) run(ctx context.Context) error {
 			return w.witnesses(tx)
 		})
 		for _, peer := range peers {
+			if w.inUse(ctx, peer) {
+				continue
+			}
 			if cause := w.refusal(ctx, peer, r.until); cause != nil {
 				return w.giveUp(ctx, r, cause)
 			}
 		}
 	}
+}
+
+// inUse reports whether a state sync has a session with a peer, which a question for headers would end.
+func (w replayWatch) inUse(ctx context.Context, peer p2p.PeerID) bool {
+	open, _ := stm.Query(ctx, w.links.sessions.Open) // never waits
+	return slices.Contains(open, peers.Key{Peer: peer, Protocol: snapshotProtocol().Protocol().ID(), Role: table.Initiator})
 }
 
 // witnesses returns the peers to ask for headers.

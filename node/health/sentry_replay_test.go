@@ -3,6 +3,8 @@ package health_test
 import (
 	"errors"
 	"fmt"
+	"io"
+	"iter"
 	"testing"
 	"time"
 
@@ -161,4 +163,114 @@ func TestSentryKeepsAHaltThatItsOperatorHasSet(t *testing.T) {
 		n.awaitAny(health.Halted, sentry)
 		n.Stop(sentry)
 	})
+}
+
+func TestValidatorKeepsARefusedReplay(t *testing.T) {
+	simulate(t, "leaderschedule", 4, 1, func(n network) {
+		n.BeforeStart = func(i int, cfg *config) {
+			if i == hidden {
+				cfg.PrivatePeers = []p2p.PeerID{nodetest.ID(sentry)}
+				cfg.Ledger = refusing{cfg.Ledger.(coin.Ledger), 5, errVersion, new(bool)}
+			}
+		}
+		n.Start(0, 1, 2)
+		n.Reach(12, 0)
+		n.At[hidden].Join = true
+		n.Start(hidden)
+		n.awaitAny(health.Halted, hidden)
+		n.Sleep(10 * time.Second)
+		n.awaitAny(health.Halted, hidden)
+	})
+}
+
+// Only half of the weight has built on the refused block, so the sentry's ledger may be right.
+func TestSentryOutlastsAnInvalidBlockOfAMinority(t *testing.T) {
+	simulate(t, "leaderschedule", 4, 1, func(n network) {
+		n.Timeout = 5 * time.Minute
+		n.Topology(func(_, to int) bool { return to < 2 })
+		n.BeforeStart = func(i int, cfg *config) {
+			if i == sentry {
+				cfg.PrivatePeers = []p2p.PeerID{nodetest.ID(hidden)}
+				cfg.Ledger = refusing{cfg.Ledger.(coin.Ledger), 5, errOldBug, new(bool)}
+			}
+		}
+		n.Start(0, 1)
+		n.Reach(12, 0)
+		n.At[sentry].Join = true
+		n.Start(sentry)
+		n.Reach(4, sentry)
+		n.Sleep(10 * time.Second)
+		require.ErrorIs(n, n.At[sentry].Warned(node.Disagreed), errOldBug)
+		require.EqualValues(n, 4, n.Height(sentry))
+
+		n.Start(2)
+		require.ErrorContains(n, n.Ended(sentry), "start the node again")
+	})
+}
+
+func TestRestartWithoutASnapshotTriesAgain(t *testing.T) {
+	simulate(t, "tendermint", 4, 1, func(n network) {
+		n.At[sentry].OrReplay = true
+		n.startRefusingSentry(5, errOldBug, true)
+		require.ErrorContains(n, n.Ended(sentry), "start the node again")
+
+		n.Crash(sentry)
+		n.Part(sentry)
+		n.Start(sentry)
+		n.Reach(4, sentry) // it has kept its blocks
+		n.Heal()
+		err := n.Ended(sentry)
+		require.ErrorIs(n, err, node.ErrDiverged)
+		require.ErrorContains(n, err, "the next one tries again")
+
+		n.Crash(sentry)
+		n.Start(sentry)
+		n.Reach(n.Height(0)+3, sentry)
+	})
+}
+
+// padState makes a node's snapshots longer by some bytes.
+func padState(cfg *config, size int) {
+	encode, decode := cfg.Encode, cfg.Decode
+	cfg.Encode = func(s coin.State) iter.Seq[[]byte] {
+		return func(yield func([]byte) bool) {
+			if yield(make([]byte, size)) {
+				encode(s)(yield)
+			}
+		}
+	}
+	cfg.Decode = func(r io.Reader, after chain.Block) (coin.State, error) {
+		if _, err := io.CopyN(io.Discard, r, int64(size)); err != nil {
+			return coin.State{}, err
+		}
+		return decode(r, after)
+	}
+}
+
+// The peers have pruned, and each part of their state takes 4 s. Meanwhile the replay stands still, and
+// a question for headers would end the session that brings the parts.
+func TestOpenReplayLetsASlowDownloadFinish(t *testing.T) {
+	for _, join := range []bool{false, true} {
+		t.Run(fmt.Sprint("join=", join), func(t *testing.T) {
+			simulate(t, "leaderschedule", 4, 1, func(n network) {
+				n.BeforeStart = func(i int, cfg *config) {
+					padState(cfg, 2<<20)
+					if i == sentry {
+						cfg.PrivatePeers = []p2p.PeerID{nodetest.ID(hidden)}
+					} else {
+						cfg.Retain = 16
+					}
+				}
+				n.Timeout = 2 * time.Minute
+				n.Start(n.Except(sentry)...)
+				n.Reach(40, 0)
+				for _, i := range n.Except(sentry) {
+					n.Must(n.Net.Throttle(n.Ctx, nodetest.ID(i), 128<<10))
+				}
+				n.At[sentry].Join = join
+				n.Start(sentry)
+				n.Reach(20, sentry)
+			})
+		})
+	}
 }
