@@ -201,7 +201,7 @@ func TestSentryGivesUpAReplayThatIsStuckBeforeItsStart(t *testing.T) {
 				sentry(n.cfg)
 			}
 			if c.recorded {
-				r.NoError(n.cfg.recordReplay(r.ctx))
+				r.NoError(n.cfg.recordReplay(r.ctx, replay{until: presentSlot}))
 			}
 			r.grow(n, blockAfter(r.genesis.Tip(), c.final, ""))
 			task := catchUpOf(n)
