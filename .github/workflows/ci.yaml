@@ -1,17 +1,20 @@
 # All checks are in .ci/run, so that they also run on a developer's machine.
+# Each change gets the gate. The nightly run, and one that is started by hand, get the full form.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
   workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }} # a push must not displace the nightly run
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -39,5 +42,10 @@ jobs:
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
           sudo apt-get update
           sudo apt-get install -y nftables prometheus
-      - run: bash .ci/run
+      - name: The gate
+        if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: bash .ci/run
+      - name: The full form
+        if: github.event_name != 'push' && github.event_name != 'pull_request'
+        run: bash .ci/run full
       - run: docker build --build-arg MAIN=./cmd/synod .
