@@ -153,15 +153,19 @@ func needRelease(t *testing.T) release {
 // needPrograms is needRelease for a test in which both versions run together, so that it has no recording.
 func needPrograms(t *testing.T) release {
 	r := needRelease(t)
-	if *releasedDir == "" || source.Record != "" {
-		t.Skip("needs the programs of both trees: run bash .ci/compat live")
+	if *releasedDir == "" || source.Record != "" || testing.Short() {
+		t.Skip("needs the programs of both trees, without -short: run bash .ci/compat live")
 	}
 	return r
 }
 
+// runsAllVariants reports whether the release runs live in full. With -short, it writes only what its
+// recordings would hold, and that is checked as they would be.
+func runsAllVariants() bool { return source.Live() && !testing.Short() }
+
 // skipUnrecorded skips a variant that runs live, but that a sparse release leaves out of its recordings to keep them small.
 func (r release) skipUnrecorded(t *testing.T) {
-	if r.sparse && !source.Live() {
+	if r.sparse && !runsAllVariants() {
 		t.Skip("this variant has no recording")
 	}
 }

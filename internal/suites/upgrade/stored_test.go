@@ -91,7 +91,7 @@ func testStoredNetwork(t *testing.T, protocol string, staking bool, killed int) 
 	l.requireIndexed(w.nodes[0])
 	l.requireIndexed(w.nodes[size-1])
 	require.True(t, !staking || w.bonded(w.nodes[0]), "the bond is lost")
-	if !source.Live() && staking && listed(releases[*commit].outdatedRules, protocol) { // in place of TestRollingSwitchOfRules
+	if !runsAllVariants() && staking && listed(releases[*commit].outdatedRules, protocol) { // in place of TestRollingSwitchOfRules
 		l.switchRules(stored.Rules, stored.Blocks)
 	}
 }
@@ -100,7 +100,7 @@ func testStoredNetwork(t *testing.T, protocol string, staking bool, killed int) 
 // each shape and for each switch of rules, or all with -long.
 func continues(protocol string, staking bool) bool {
 	r := releases[*commit]
-	return source.Live() || long.On() || staking == r.staking && listed(r.shapes+" "+r.outdatedRules, protocol)
+	return runsAllVariants() || long.On() || staking == r.staking && listed(r.shapes+" "+r.outdatedRules, protocol)
 }
 
 // requireIndexed looks up every accepted transfer. A node indexes the blocks of the first two releases
