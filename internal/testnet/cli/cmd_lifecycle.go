@@ -146,22 +146,15 @@ func (p *program) newExport() *cobra.Command {
 	_ = cmd.MarkFlagRequired("out")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var h node.ExportHeader
-		export := func(open storeOpener) error {
-			return writeWhole(o.file, func(f *os.File) error {
-				return o.withLedger(cmd.Context(), open, func(ctx context.Context, stopped *app.Prepared) (err error) {
-					if _, err = stopped.Export(ctx, chain.BlockNo(*height), io.MultiWriter(f, &o.progress)); err == nil {
-						o.progress.Step(ctx, o.stderr, "Checking the export", 0)
-						h, err = p.app.CheckExport(f.Name())
-					}
-					return cmp.Or(err, f.Chmod(0o644))
-				})
+		err := writeWhole(o.file, func(f *os.File) error {
+			return o.withLedger(cmd.Context(), openOnDemand, func(ctx context.Context, stopped *app.Prepared) (err error) {
+				if _, err = stopped.Export(ctx, chain.BlockNo(*height), io.MultiWriter(f, &o.progress)); err == nil {
+					o.progress.Step(ctx, o.stderr, "Checking the export", 0)
+					h, err = p.app.CheckExport(f.Name())
+				}
+				return cmp.Or(err, f.Chmod(0o644))
 			})
-		}
-		var reader readingOpener
-		err := export(reader.open)
-		if err != nil && reader.refused.Load() { // a ledger may write when it opens, or replays blocks
-			err = export(openToWrite)
-		}
+		})
 		if err != nil {
 			return err
 		}

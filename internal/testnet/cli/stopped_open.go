@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"sync/atomic"
 
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/store"
@@ -19,26 +18,24 @@ func openToWrite(ctx context.Context, at folder.Place, f func(context.Context, s
 	return folder.WithStore(ctx, cmp.Or(at.Data, at.Home), f)
 }
 
-// readingOpener opens a store for reading only, and notes whether it has refused a write.
-type readingOpener struct{ refused atomic.Bool }
-
-func (r *readingOpener) open(ctx context.Context, at folder.Place, f func(context.Context, store.Store) error) error {
+func openToRead(ctx context.Context, at folder.Place, f func(context.Context, store.Store) error) error {
 	if err := checkStopped(ctx, at); err != nil {
 		return err
 	}
-	return folder.ViewStore(ctx, cmp.Or(at.Data, at.Home), func(ctx context.Context, st store.Store) error {
-		return f(ctx, refusingStore{st, &r.refused})
-	})
+	return folder.ViewStore(ctx, cmp.Or(at.Data, at.Home), f)
 }
 
-// refusingStore is the store of a readingOpener.
-type refusingStore struct {
-	store.Store
-	refused *atomic.Bool
-}
-
-// Apply returns the refusal of the store within.
-func (s refusingStore) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
-	s.refused.Store(true)
-	return s.Store.Apply(ctx, b, d)
+// openOnDemand changes no file unless f writes, as a ledger may when it opens or replays blocks. It calls f only
+// once, because a ledger may take a port, a lock or the name of a metric when it opens.
+func openOnDemand(ctx context.Context, at folder.Place, f func(context.Context, store.Store) error) error {
+	st := &onDemandStore{
+		scans: map[*resumableScan]bool{},
+		hold:  func(open storeOpener) (store.Store, func() error, error) { return holdOpen(ctx, open, at) },
+	}
+	if err := st.open(openToRead); err != nil {
+		return err
+	}
+	defer st.Close() // also after a panic
+	err := f(ctx, st)
+	return cmp.Or(st.Close(), err) // what was read from files that have changed means nothing
 }
