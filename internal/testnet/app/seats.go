@@ -7,8 +7,9 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// lookAheadMax is the number of slots after which a ledger is taken to have no further epoch.
-const lookAheadMax = 1 << 32
+// lookAheadMax is the number of slots after which a ledger is taken to have no further epoch. A ledger may
+// walk through them all. The price is that a longer epoch than half of this may lack its upcoming validators.
+const lookAheadMax = 1 << 22
 
 // Seats returns the validators at the tip, those that will follow them, and those of the genesis that have left.
 func (n *Node) Seats(tx *stm.Tx) api.Seats {

@@ -18,3 +18,14 @@ func TestLookAheadPassesTheSettledEpochAndLittleMore(t *testing.T) {
 	}
 	require.EqualValues(t, 5, epochAfterNext(9, func(chain.Slot) ledger.Epoch { return ledger.Epoch{Number: 5} }).Number)
 }
+
+// The ledger numbers only changes of validators, and walks through the slots to find one that is due.
+func TestLookAheadAsksOnlyAboutNearSlots(t *testing.T) {
+	const tip = 100
+	var walked chain.Slot
+	epochAfterNext(tip, func(slot chain.Slot) ledger.Epoch {
+		walked += slot - tip
+		return ledger.Epoch{Number: 3}
+	})
+	require.Less(t, walked, chain.Slot(1<<24))
+}
