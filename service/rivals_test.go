@@ -3,10 +3,13 @@ package service
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/raft"
@@ -314,4 +317,14 @@ func TestOneByzantineRivalHoldsNobodyBack(t *testing.T) {
 			w.expectJoinNamed(true, append(others, rival)...)
 		})
 	})
+}
+
+// A founder that forgot the rivals that v0.6.0 has stored would serve a second cluster.
+func TestRivalsKeepTheirJSONKeys(t *testing.T) {
+	var id identity
+	require.NoError(t, json.Unmarshal([]byte(`{"rivals":["a","b"]}`), &id))
+	require.Equal(t, []ID{"a", "b"}, id.Rivals)
+	notice, err := json.Marshal(founderNotice{"origin"})
+	require.NoError(t, err)
+	require.JSONEq(t, `{"founder_of":"origin"}`, string(notice))
 }

@@ -72,6 +72,15 @@ func peerID(ctx context.Context, o options) (id string, err error) {
 	return id, err
 }
 
+func TestKeyFileHoldsTheBareSeed(t *testing.T) {
+	seed := []byte("0123456789abcdef0123456789abcdef")
+	file := filepath.Join(t.TempDir(), "key")
+	require.NoError(t, os.WriteFile(file, seed, 0o600))
+	key, err := loadKey(file)
+	require.NoError(t, err)
+	require.Equal(t, seed, key.Seed())
+}
+
 func TestKeyFileKeepsThePeerID(t *testing.T) {
 	o := options{keyFile: filepath.Join(t.TempDir(), "key")}
 	first, err := peerID(t.Context(), o)

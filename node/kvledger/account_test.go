@@ -1,6 +1,7 @@
 package kvledger_test
 
 import (
+	"encoding/binary"
 	"testing"
 	"time"
 
@@ -47,6 +48,7 @@ func TestOlderProgramVerifiesNoWrongBalance(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, c.want, got.Balance)
 				withoutBalance := proof[:len(proof)-9] // as earlier releases make it
+				require.Equal(t, binary.BigEndian.AppendUint64([]byte{0x48}, funds), proof[len(withoutBalance):], "the released format")
 				require.Equal(t, got, must(old.Spec().Verify(ch.Genesis(), ch.Block(), address, withoutBalance)))
 			} else {
 				require.ErrorIs(t, err, kvledger.ErrVersion)

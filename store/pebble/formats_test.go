@@ -146,3 +146,8 @@ func TestEarlierSealCoversAnyNumberOfUnrelatedFiles(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, checkSeal(disk, home, marker))
 }
+
+func TestPortableListOfLogs(t *testing.T) {
+	require.Equal(t, "SYNOD.wal", logListName)
+	require.Equal(t, "000002.log\n000005.log\ncrc32 e660711d\n", encodeLogList([]uint64{2, 5}))
+}

@@ -114,3 +114,20 @@ func TestHistoryKeepsAFileThatItCannotRead(t *testing.T) {
 	require.NoError(t, os.Symlink(file, file))
 	require.False(t, readHistory(file).put(sentTransfer{}))
 }
+
+// The checksum covers text that package fmt makes of five fields. If that text changes, the key can send nothing.
+func TestPortableHistoryEntry(t *testing.T) {
+	const stored = `[{"hash":"0100000000000000000000000000000000000000000000000000000000000000","nonce":7,"salt":99,"open":true,"checksum":2402447587}]`
+	file := filepath.Join(t.TempDir(), "alice.sent")
+	require.NoError(t, os.WriteFile(file, []byte(stored), 0o600))
+	h := readHistory(file)
+	require.NoError(t, h.check())
+	require.Equal(t, []sentTransfer{{Hash: chain.Hash{1}, Nonce: 7, Salt: 99, Open: true, Checksum: 2402447587}}, h.entries)
+}
+
+func TestPortableMarkOfAnOpenEntry(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "alice.sent"), nil, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "alice.sent.open"), nil, 0o600))
+	require.Error(t, readHistory(filepath.Join(dir, "alice.sent")).check())
+}

@@ -59,3 +59,12 @@ func TestRecordWithoutAChecksum(t *testing.T) {
 	_, err = decode(r)
 	require.ErrorIs(t, err, errDamaged)
 }
+
+// Wallets keep these bytes for ever, and a record whose checksum no longer fits stops its payment.
+func TestPortableJournalRecord(t *testing.T) {
+	const stored = `{"checksum":"52eccef46da09703350b74a9001f9e41152499d055c186f2d6736a0d8c904860","digest":"0100000000000000000000000000000000000000000000000000000000000000","genesis":"0200000000000000000000000000000000000000000000000000000000000000","nonce":7,"salt":99,"from":12,"ids":["6bc9e91ed170a2e2d97883ebee8849c7a5ab0de48ef6287ce17470205ea2e6ff"],"expires":1099511627776,"signed":["YSB0cmFuc2FjdGlvbg=="]}`
+	r, err := decodeRecord("order 17", []byte(stored))
+	require.NoError(t, err)
+	require.EqualValues(t, 7, r.Nonce)
+	require.Equal(t, stored, string(r.encode("order 17")))
+}
