@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"testing"
 	"time"
@@ -205,29 +206,50 @@ func TestSentryWaitsOnlyBrieflyForAnOffer(t *testing.T) {
 	})
 }
 
-// A program gives Join and Start ten seconds together, and starts the validator afterwards.
+// joinAndStartWithin gives a sentry's Join and Start one deadline, and returns the result of Join.
+func (n network) joinAndStartWithin(limit time.Duration) (joined chain.Tip) {
+	started := errors.New("the sentry has started")
+	require.ErrorIs(n, registry.Run(n.Ctx, func(ctx context.Context, s *registry.Scope) error {
+		cfg, err := n.Config(ctx, sentry)
+		if err != nil {
+			return err
+		}
+		cfg.PrivatePeers = []p2p.PeerID{nodetest.ID(hidden)}
+		decode := cfg.Decode
+		cfg.Decode = func(r io.Reader, after chain.Block) (coin.State, error) {
+			_ = env.Sleep(n.Ctx, limit*6/10) // it fails only when the run ends
+			return decode(r, after)
+		}
+		ctx, cancel := env.WithTimeout(ctx, limit)
+		defer cancel()
+		if joined, err = node.Join(ctx, cfg); err != nil {
+			return err
+		}
+		cfg.Decode = decode
+		if _, err := node.Start(ctx, s, cfg); err != nil {
+			return err
+		}
+		return started
+	}), started)
+	return joined
+}
+
+// The program starts the validator only afterwards.
 func TestSentryLeavesHalfOfItsDeadlineToStart(t *testing.T) {
 	simulate(t, "tendermint", 4, 1, func(n network) {
 		n.hideValidator()
 		n.Start(0, 1, 2)
 		n.Reach(20, 0)
-		started := errors.New("the sentry has started")
-		require.ErrorIs(n, registry.Run(n.Ctx, func(ctx context.Context, s *registry.Scope) error {
-			cfg, err := n.Config(ctx, sentry)
-			if err != nil {
-				return err
-			}
-			cfg.PrivatePeers = []p2p.PeerID{nodetest.ID(hidden)}
-			ctx, cancel := env.WithTimeout(ctx, 10*time.Second)
-			defer cancel()
-			if _, err := node.Join(ctx, cfg); err != nil {
-				return err
-			}
-			if _, err := node.Start(ctx, s, cfg); err != nil {
-				return err
-			}
-			return started
-		}), started)
+		require.Zero(n, n.joinAndStartWithin(10*time.Second))
+	})
+}
+
+func TestSentryFinishesAnInstallationBeyondHalfOfItsDeadline(t *testing.T) {
+	simulate(t, "tendermint", 4, 1, func(n network) {
+		n.BeforeStart = func(_ int, cfg *config) { cfg.K = 20 }
+		n.Start(n.Except(sentry)...)
+		n.Reach(40, hidden)
+		require.Positive(n, n.joinAndStartWithin(10*time.Second).BlockNo)
 	})
 }
 

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store"
 )
 
@@ -28,14 +30,14 @@ func openToRead(ctx context.Context, at folder.Place, f func(context.Context, st
 // openOnDemand changes no file unless f writes, as a ledger may when it opens or replays blocks. It calls f only
 // once, because a ledger may take a port, a lock or the name of a metric when it opens.
 func openOnDemand(ctx context.Context, at folder.Place, f func(context.Context, store.Store) error) error {
-	st := &onDemandStore{
-		scans: map[*resumableScan]bool{},
-		hold:  func(open storeOpener) (store.Store, func() error, error) { return holdOpen(ctx, open, at) },
-	}
-	if err := st.open(openToRead); err != nil {
-		return err
-	}
-	defer st.Close() // also after a panic
-	err := f(ctx, st)
-	return cmp.Or(st.Close(), err) // what was read from files that have changed means nothing
+	// The scope's tasks must run also once ctx has ended, since the store waits for them.
+	return registry.Run(env.WithoutCancel(ctx), func(_ context.Context, s *registry.Scope) error {
+		st := newOnDemandStore(ctx, s, at)
+		if err := st.open(openToRead); err != nil {
+			return err
+		}
+		defer st.Close() // also after a panic
+		err := f(ctx, st)
+		return cmp.Or(st.Close(), err) // what was read from files that have changed means nothing
+	})
 }

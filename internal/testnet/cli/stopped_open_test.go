@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,6 +15,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/store/pebble"
 )
@@ -74,6 +76,8 @@ func TestScanKeepsItsSnapshotThroughTheFirstWrite(t *testing.T) {
 		var seen []string
 		at := placeWithKeys(t, "a", "a\x00", "c", "z")
 		require.NoError(t, openOnDemand(t.Context(), at, func(ctx context.Context, st store.Store) error {
+			runtime.LockOSThread() // as a ledger with a database in C may
+			defer runtime.UnlockOSThread()
 			for entry, err := range st.Scan(nil, []byte("z")) {
 				require.NoError(t, err)
 				seen = append(seen, string(entry.Key)+"="+string(entry.Value))
@@ -93,22 +97,27 @@ func TestStoreThatCannotBeWrittenStaysReadable(t *testing.T) {
 	t.Parallel()
 	at := placeWithKeys(t, "a")
 	readOnly := errors.New("the files are read-only")
-	holds := 0
-	st := &onDemandStore{hold: func(open storeOpener) (store.Store, func() error, error) {
-		holds++
-		if holds == 2 {
-			return nil, nil, readOnly
+	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		st := newOnDemandStore(ctx, s, at)
+		defer st.Close()
+		hold, holds := st.hold, 0
+		st.hold = func(open storeOpener) (store.Store, func() error, error) {
+			holds++
+			if holds == 2 {
+				return nil, nil, readOnly
+			}
+			return hold(open)
 		}
-		return holdOpen(t.Context(), open, at)
-	}}
-	require.NoError(t, st.open(openToRead))
-	require.ErrorIs(t, putKeys(t.Context(), st, "new", "a"), readOnly)
-	value, err := st.Get([]byte("a"))
-	require.NoError(t, err)
-	require.Equal(t, "old", string(value))
-	require.NoError(t, st.Close())
-	_, err = st.Get([]byte("a"))
-	require.ErrorIs(t, err, store.ErrClosed)
+		require.NoError(t, st.open(openToRead))
+		require.ErrorIs(t, putKeys(ctx, st, "new", "a"), readOnly)
+		value, err := st.Get([]byte("a"))
+		require.NoError(t, err)
+		require.Equal(t, "old", string(value))
+		require.NoError(t, st.Close())
+		_, err = st.Get([]byte("a"))
+		require.ErrorIs(t, err, store.ErrClosed)
+		return nil
+	}))
 }
 
 // A new log stands in for a node whose lock is not seen.

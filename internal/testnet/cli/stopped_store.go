@@ -8,21 +8,46 @@ import (
 	"sync"
 
 	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store"
 )
 
+// pullInTask is [iter.Pull] on a task of its own. That function crashes if a caller has locked its thread, as a ledger may.
+// The channel is closed at the end of seq. The function stop waits for that end, and may be called again.
+func pullInTask[T any](s *registry.Scope, seq iter.Seq[T]) (_ <-chan T, stop func()) {
+	values := make(chan T)
+	stopped := make(chan struct{})
+	s.Go("pull", func(context.Context) error {
+		defer close(values)
+		for value := range seq {
+			select {
+			case values <- value:
+			case <-stopped:
+				return nil
+			}
+		}
+		return nil
+	})
+	return values, sync.OnceFunc(func() {
+		close(stopped)
+		for range values { // until the task has ended
+		}
+	})
+}
+
 // holdOpen keeps a store open until release, which returns the opener's error.
-func holdOpen(ctx context.Context, open storeOpener, at folder.Place) (_ store.Store, release func() error, err error) {
+func holdOpen(ctx context.Context, s *registry.Scope, open storeOpener, at folder.Place) (_ store.Store, release func() error, _ error) {
 	var result error
-	next, stop := iter.Pull(func(yield func(store.Store) bool) {
+	stores, stop := pullInTask(s, func(yield func(store.Store) bool) {
 		result = open(ctx, at, func(_ context.Context, st store.Store) error {
-			yield(st)
+			for yield(st) { // only the first is used, and the others wait for release
+			}
 			return nil
 		})
 	})
-	st, opened := next()
+	st, opened := <-stores
 	if !opened {
-		return nil, nil, result
+		return nil, nil, cmp.Or(result, store.ErrClosed)
 	}
 	return st, func() error {
 		stop()
@@ -32,7 +57,8 @@ func holdOpen(ctx context.Context, open storeOpener, at folder.Place) (_ store.S
 
 // onDemandStore is open for reading until the first Apply, which opens it again for writing.
 type onDemandStore struct {
-	hold func(storeOpener) (_ store.Store, release func() error, _ error)
+	scope *registry.Scope
+	hold  func(storeOpener) (_ store.Store, release func() error, _ error)
 
 	mu       sync.Mutex
 	inner    store.Store  // nil while it is closed
@@ -41,6 +67,14 @@ type onDemandStore struct {
 	reopened bool
 	refusal  error // why it could not be opened for writing
 	scans    map[*resumableScan]bool
+}
+
+func newOnDemandStore(ctx context.Context, s *registry.Scope, at folder.Place) *onDemandStore {
+	return &onDemandStore{
+		scope: s,
+		hold:  func(open storeOpener) (store.Store, func() error, error) { return holdOpen(ctx, s, open, at) },
+		scans: map[*resumableScan]bool{},
+	}
 }
 
 func (s *onDemandStore) open(open storeOpener) (err error) {
@@ -77,7 +111,7 @@ func (s *onDemandStore) reopen() {
 		return
 	}
 	for scan := range s.scans {
-		scan.resume(s.inner)
+		scan.resume(s.scope, s.inner)
 	}
 }
 
@@ -137,7 +171,7 @@ func (s *onDemandStore) step(scan *resumableScan) scanStep {
 	}
 	if !s.scans[scan] {
 		s.scans[scan] = true
-		scan.resume(s.inner)
+		scan.resume(s.scope, s.inner)
 	}
 	return scan.take()
 }
@@ -161,21 +195,26 @@ type scanStep struct {
 // resumableScan is a scan that can continue on another store with the same data.
 type resumableScan struct {
 	from, to []byte // the keys that it has not returned
-	next     func() (store.Entry, error, bool)
+	steps    <-chan scanStep
 	stop     func()
 	ahead    scanStep // read early, because a store takes its snapshot only at the first step
 }
 
-func (r *resumableScan) resume(st store.Store) {
-	r.next, r.stop = iter.Pull2(st.Scan(r.from, r.to))
-	r.readAhead()
+func (r *resumableScan) resume(s *registry.Scope, st store.Store) {
+	entries := st.Scan(r.from, r.to)
+	r.steps, r.stop = pullInTask(s, func(yield func(scanStep) bool) {
+		for entry, err := range entries {
+			if !yield(scanStep{entry, err, true}) {
+				return
+			}
+		}
+	})
+	r.ahead = <-r.steps
 }
-
-func (r *resumableScan) readAhead() { r.ahead.entry, r.ahead.err, r.ahead.found = r.next() }
 
 func (r *resumableScan) take() scanStep {
 	step := r.ahead
 	r.from = slices.Concat(step.entry.Key, []byte{0})
-	r.readAhead()
+	r.ahead = <-r.steps
 	return step
 }
