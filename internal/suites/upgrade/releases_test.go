@@ -138,6 +138,25 @@ var releases = map[string]release{
 		nodeFlags:        "--snapshot-every 5 --join=false",
 		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers /ledger /block/latest",
 	},
+	"6b985ad2": {
+		protocols: `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
+			zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`,
+		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
+		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
+		serviceShapes:    "raft modsmart jolteon mysticeti",
+		serviceStates:    "retained disk",
+		serviceFormat:    3,
+		optionalRules:    "mysticeti bullshark",
+		appVersion:       1,
+		sparse:           true,
+		rules:            2,
+		versionedRules:   "gasper grandpa tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
+		staking:          true,
+		batches:          true,
+		blocks:           true,
+		nodeFlags:        "--snapshot-every 5 --join=false",
+		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers /ledger /block/latest",
+	},
 }
 
 // needRelease returns the release under test, and lets the test run beside others.
