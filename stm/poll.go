@@ -9,7 +9,7 @@ import (
 
 // Poll is Query for a goroutine that also selects on Go channels. If q returns, its value is returned and the Waiter is
 // nil. If q retries, the Waiter's channel closes once something that q has read changes; Poll again then, and Stop the
-// Waiter in any case. In a simulation Poll fails with ErrSimulated.
+// Waiter in any case. Beside a busy writer the channel may be closed already. In a simulation Poll fails with ErrSimulated.
 func Poll[T any](ctx context.Context, q func(tx *Tx) T) (T, *Waiter, error) {
 	var zero T
 	if seam.From(ctx) != nil {
@@ -58,7 +58,10 @@ func (w *Waiter) Stop() {
 	}
 }
 
-// waiter turns a retried run into a Waiter, or gives nil if something read has changed meanwhile.
+// pollRerunsMax is how often Poll runs a query again because a Var has changed before the wait was registered.
+const pollRerunsMax = 4
+
+// waiter turns a retried run into a Waiter, or gives nil if something read has changed meanwhile and Poll is to run again.
 func (tx *Tx) waiter() *Waiter {
 	tx.settle()
 	if len(tx.rs) == 0 && tx.alarm.IsZero() {
@@ -74,7 +77,10 @@ func (tx *Tx) waiter() *Waiter {
 	w.w.ch = make(chan struct{})
 	if !w.w.register() {
 		w.Stop()
-		return nil
+		if tx.tries < pollRerunsMax {
+			return nil
+		}
+		w.w.fire() // beside a busy writer no run may ever register, and the caller has other channels to serve
 	}
 	tx.release()
 	if !w.w.alarm.IsZero() {

@@ -293,6 +293,30 @@ func TestPollSeesWhatCameBetween(t *testing.T) {
 	require.Equal(t, []int{7, 2}, []int{n, runs})
 }
 
+// Poll returns although a commit falls between every run and its registration, so that its caller can select.
+func TestPollReturnsBesideABusyVar(t *testing.T) {
+	const commitsMax = 10
+	quiet, busy, runs := NewVar(0), NewVar(0), 0
+	_, w, err := Poll(bg, func(tx *Tx) int {
+		runs++
+		n := quiet.Get(tx) + busy.Get(tx)
+		if runs <= commitsMax {
+			set(t, busy, runs)
+		}
+		tx.Check(n < 0)
+		return n
+	})
+	require.NoError(t, err)
+	require.Equal(t, 1+pollRerunsMax, runs)
+	select {
+	case <-w.C():
+	default:
+		t.Fatal("the last commit is lost")
+	}
+	w.Stop()
+	requireQuiet(t, quiet, busy)
+}
+
 func TestPoll(t *testing.T) {
 	a, b := NewVar(0), NewVar(0)
 	q := func(tx *Tx) int {
