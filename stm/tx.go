@@ -220,7 +220,8 @@ func (tx *Tx) Lane() uint64 {
 }
 
 // WakeAt makes a wait that this run may end in, in whatever branch, also end at the instant at. Package env builds
-// Reached on it.
+// Reached on it. Use that for an instant that does not derive from Now, such as a date, or a step of the clock can delay
+// the wait.
 func (tx *Tx) WakeAt(at time.Time) {
 	tx.live()
 	if tx.alarm.IsZero() || at.Before(tx.alarm) {
