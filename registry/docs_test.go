@@ -12,13 +12,14 @@ import (
 func TestGuideIsCompiled(t *testing.T) {
 	guide, err := os.ReadFile("../docs/migrating/from-errgroup.md")
 	require.NoError(t, err)
-	code, err := os.ReadFile("example_errgroup_test.go")
-	require.NoError(t, err)
-	server, err := os.ReadFile("example_server_test.go")
-	require.NoError(t, err)
-	code = append(code, server...)
+	var code []byte
+	for _, name := range []string{"example_errgroup_test.go", "example_resources_test.go", "example_server_test.go"} {
+		text, err := os.ReadFile(name)
+		require.NoError(t, err)
+		code = append(code, text...)
+	}
 	snippets := strings.Split(string(guide), "```go\n")[1:]
-	require.Len(t, snippets, 9)
+	require.Len(t, snippets, 13)
 	for _, s := range snippets {
 		s, _, _ = strings.Cut(s, "```")
 		require.Contains(t, string(code), s)

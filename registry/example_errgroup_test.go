@@ -113,8 +113,8 @@ func goLimited(s *registry.Scope, limit *gate.Semaphore, name string, job func(c
 	if err != nil {
 		return err
 	}
-	s.Go(name, func(ctx context.Context) error {
-		defer permit.Release(ctx)
+	s.Go(name, func(ctx context.Context) (err error) {
+		defer func() { err = errors.Join(err, permit.Release(ctx)) }()
 		return job(ctx)
 	})
 	return nil

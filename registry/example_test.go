@@ -126,7 +126,7 @@ func ExampleSupervise() {
 	// true <nil>
 }
 
-// What is stuck is named.
+// What is stuck is named. The outer Run owns it from then on, and gets its late failures.
 func ExampleWithGrace() {
 	r := sim.Run(1, func(ctx context.Context) error {
 		release := stm.NewVar(false)

@@ -22,6 +22,13 @@ type Handle[T any] struct {
 //
 // What a task acquires for itself belongs in a scope of its own: in the shared scope it is younger than the task,
 // and so released before the task is waited for when the scope is cancelled.
+//
+// Three kinds of resource need care, and each has an example:
+//
+//   - One that lives only as long as the context of open, such as a sql.Tx, dies when s is cancelled or ends, even after
+//     [Handle.Move], so open it under context.WithoutCancel.
+//   - close cannot see whether the scope has failed, so commit a transaction in the body, and roll it back in close.
+//   - The scope waits for a task in Accept before it closes the older listener, so close that with context.AfterFunc too.
 func Acquire[T any](s *Scope, name string, open func(context.Context) (T, error),
 	close func(context.Context, T) error) (*Handle[T], error) {
 	site := callerPC(1)
@@ -52,7 +59,8 @@ func (h *Handle[T]) Value() T {
 
 // Release releases the resource before its scope ends and returns the error of that, or a *PanicError. A later Release
 // does nothing and returns nil; one at the same time waits for the first, or for ctx. The close function is shielded
-// from the end of ctx, and may itself call Release.
+// from the end of ctx, and may itself call Release. The scope does not report that error again, so a bare
+// defer h.Release(ctx) hides even a panic: join the error to the task's.
 func (h *Handle[T]) Release(ctx context.Context) error { return h.held.release(ctx, callerPC(1)) }
 
 // Move gives the resource to another scope, in which it is the youngest. At no moment do both own it, or none. If to is

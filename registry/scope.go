@@ -82,6 +82,8 @@ func WithName(name string) Option { return func(s *Scope) { s.self.name = name }
 // over, Run returns with a *StuckError that names what is left. What is left stays owned: the closing goes on,
 // in the same order, on a goroutine of the registry's; the parent scope does not end before it, and gets its late
 // failures; dumps show it. A root has no parent: there, the process is told what leaks.
+// A late failure, such as a release that runs into its deadline, cancels the parent even if the StuckError was handled.
+// To survive it, call Run in the body of another Run, answer the caller there, and handle the outer Run's error.
 // The grace does not bound the body, and starts no earlier than the body's return.
 // The context of a release ends a grace after the release has begun. Without this option Run waits for ever. d of 0 or less is no grace.
 func WithGrace(d time.Duration) Option {

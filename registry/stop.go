@@ -36,7 +36,8 @@ func (s *Scope) Stop() {
 // If the stop takes longer than timeout, the remaining daemons are cancelled together, and Run
 // returns a *StuckError that names what was left. Before it returns, they get one more second to
 // end, or the time given to [WithGrace]. As with that option, the time starts no earlier than the
-// return of the body. WithOrderedStop panics unless timeout is positive.
+// return of the body, and a late failure cancels the parent scope. WithOrderedStop panics unless
+// timeout is positive.
 func WithOrderedStop(timeout time.Duration) Option {
 	if timeout <= 0 {
 		panic(fmt.Sprintf("registry: the timeout of WithOrderedStop is %v, must be positive", timeout))

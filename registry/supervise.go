@@ -9,8 +9,9 @@ import (
 	"github.com/synodkit/synod/env"
 )
 
-// Restart says how often, how fast and after what [Supervise] starts a daemon again. The zero value is ready: at most
-// 5 restarts a minute, the first after 100 ms, doubling up to 10 s.
+// Restart says how often, how fast and after what [Supervise] starts a daemon again. By default there are at most
+// 5 restarts a minute, the first after 100 ms, doubling up to 10 s. So the zero value gives up within 3.1 s on a
+// daemon that keeps failing at once, before its wait reaches 10 s; a Max of 20 outlasts such an outage.
 type Restart struct {
 	Max        int              // restarts within Window; one more failure is permanent
 	Window     time.Duration    //

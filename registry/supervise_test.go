@@ -45,6 +45,22 @@ func TestSuperviseBacksOffAndGivesUp(t *testing.T) {
 	})
 }
 
+// The comment of Restart says both.
+func TestRestartInAnOutage(t *testing.T) {
+	simulated(t, func(ctx context.Context, t require.TestingT) {
+		outage := func(r registry.Restart) error {
+			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				registry.Supervise(s, "dialer", r, func(context.Context) error { return errBoom })
+				return env.Sleep(ctx, time.Hour)
+			})
+		}
+		from := env.Now(ctx)
+		require.ErrorAs(t, outage(registry.Restart{}), new(*registry.RestartError))
+		require.LessOrEqual(t, env.Now(ctx).Sub(from), 3100*time.Millisecond)
+		require.NoError(t, outage(registry.Restart{Max: 20}))
+	})
+}
+
 func TestSuperviseWindow(t *testing.T) {
 	simulated(t, func(ctx context.Context, t require.TestingT) {
 		starts := 0
