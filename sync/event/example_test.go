@@ -78,8 +78,7 @@ func ExampleRace() {
 				if peer == "near" {
 					return "answer", nil
 				}
-				<-ctx.Done() // a call that heeds its context
-				return "", context.Cause(ctx)
+				return "", stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry }) // no answer, until ctx ends
 			}
 		}
 		fmt.Println(event.Race(ctx, s.Go, ask("far"), ask("near"), ask("farther")))

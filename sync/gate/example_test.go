@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
+	"github.com/synodkit/synod/sync/prop"
 	"github.com/synodkit/synod/sync/queue"
 )
 
@@ -33,7 +34,9 @@ func ExampleSemaphore() {
 func ExampleRWLock() {
 	ctx := context.Background()
 	l, published := gate.NewRWLock(), stm.NewVar("")
-	_ = l.Lock(ctx)
+	if l.Lock(ctx) != nil {
+		return // ctx has ended, and there is nothing to unlock
+	}
 	result := "made with the lock held" // in many steps
 	_ = stm.Do(ctx, func(tx *stm.Tx) error {
 		published.Set(tx, result)
@@ -55,8 +58,13 @@ func ExampleRAWLock() {
 		var read, cut bool
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
 			read = l.TryAcquire(tx, gate.Read)
-			l.Release(tx, gate.Read)
+			if read {
+				l.Release(tx, gate.Read)
+			}
 			cut = l.TryAcquire(tx, gate.Write)
+			if cut {
+				l.Release(tx, gate.Write)
+			}
 			return nil
 		})
 		fmt.Println("read while it grows:", read)
@@ -137,20 +145,21 @@ func ExampleLeakyBucket() {
 }
 
 // A queue that is bounded by the bytes of what it holds, besides their number: one transaction needs both. A value that
-// is larger than all bytes needs all of them, and so comes alone.
+// is larger than all bytes needs all of them, and so comes alone. Senders wait in line, so that small values cannot starve it.
 func ExampleSemaphore_TryAcquire() {
 	ctx := context.Background()
 	const bytesMax = 10
 	lines, room := queue.FIFO(8, queue.Wait[string]()), gate.NewSemaphore(bytesMax)
 	weight := func(line string) int { return max(1, min(len(line), bytesMax)) }
-	put := func(tx *stm.Tx, line string) error {
-		if _, err := lines.Put(tx, line); err != nil {
-			return err
-		}
-		if !room.TryAcquire(tx, weight(line)) {
-			return stm.ErrRetry
-		}
-		return nil
+	senders := prop.NewLine("senders")
+	send := func(ctx context.Context, line string) (prop.Lost[string], error) {
+		return prop.InLine(ctx, senders, func(tx *stm.Tx) (prop.Lost[string], error) {
+			lost, err := lines.Put(tx, line) // first, so that a closed queue ends the wait
+			if err == nil && !room.TryAcquire(tx, weight(line)) {
+				return lost, stm.ErrRetry
+			}
+			return lost, err
+		})
 	}
 	take := func(tx *stm.Tx) (string, error) {
 		line, err := lines.Take(tx)
@@ -159,11 +168,42 @@ func ExampleSemaphore_TryAcquire() {
 		}
 		return line, err
 	}
-	_ = stm.Do(ctx, func(tx *stm.Tx) error { return put(tx, "six of ten") })
+	_, _ = send(ctx, "six of ten")
 	fits, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return room.Free(tx) > 0 })
 	fmt.Println(fits)
 	fmt.Println(stm.Atomically(ctx, take))
 	// Output:
 	// false
 	// six of ten <nil>
+}
+
+// takeJob waits for a job and a permit, and takes both or neither. All workers share the line, so a change wakes only
+// the first of them.
+func takeJob(ctx context.Context, workers *prop.Line, jobs prop.Source[string], permits *gate.Semaphore) (string, error) {
+	return prop.InLine(ctx, workers, func(tx *stm.Tx) (string, error) {
+		job, err := jobs.Take(tx)
+		if err == nil && !permits.TryAcquire(tx, 1) {
+			return "", stm.ErrRetry
+		}
+		return job, err
+	})
+}
+
+// A worker takes a job only together with a permit.
+func ExampleSemaphore_TryAcquire_jobAndPermit() {
+	ctx := context.Background()
+	workers, jobs, permits := prop.NewLine("workers"), queue.FIFO(8, queue.Wait[string]()), gate.NewSemaphore(4)
+	_, _ = prop.Send(ctx, jobs, "resize")
+	job, err := takeJob(ctx, workers, jobs, permits)
+	if err != nil {
+		return
+	}
+	defer func() {
+		_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits, so it cannot fail
+			permits.Release(tx, 1)
+			return nil
+		})
+	}()
+	fmt.Println(job)
+	// Output: resize
 }

@@ -58,7 +58,8 @@ func (l *RAWLock) Acquire(ctx context.Context, m Mode) error {
 	return err
 }
 
-// TryAcquire takes the lock in a mode if that is possible at once and nobody waits.
+// TryAcquire takes the lock in a mode if that is possible at once and nobody waits. Waiting for it has the
+// limits of [Semaphore.TryAcquire].
 func (l *RAWLock) TryAcquire(tx *stm.Tx, m Mode) bool { return l.line.Empty(tx) && l.take(tx, m) }
 
 func (l *RAWLock) take(tx *stm.Tx, m Mode) bool {

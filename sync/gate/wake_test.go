@@ -8,9 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
+	"github.com/synodkit/synod/sync/prop"
+	"github.com/synodkit/synod/sync/queue"
 )
 
 func TestRefusedTransactionWakesWhenItsUnitsAreDue(t *testing.T) {
@@ -30,4 +33,50 @@ func TestRefusedTransactionWakesWhenItsUnitsAreDue(t *testing.T) {
 			return nil
 		}).Err, name)
 	}
+}
+
+// countedJobs counts the runs of the transactions that take from it.
+type countedJobs struct {
+	*queue.Queue[string]
+	runs int
+}
+
+func (c *countedJobs) Take(tx *stm.Tx) (string, error) {
+	c.runs++
+	return c.Queue.Take(tx)
+}
+
+func TestJobAndPermitWakeOneWorker(t *testing.T) {
+	const workers, jobsEach, runsPerJobMax = 100, 2, 3
+	jobs := &countedJobs{Queue: queue.FIFO(workers*jobsEach, queue.Wait[string]())}
+	line, permits := prop.NewLine("workers"), gate.NewSemaphore(4)
+	work := func(ctx context.Context) error {
+		for range jobsEach {
+			if _, err := takeJob(ctx, line, jobs, permits); err != nil {
+				return err
+			}
+			if err := env.Sleep(ctx, time.Duration(1+env.Rand(ctx).IntN(1e6))); err != nil {
+				return err
+			}
+			_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits
+				permits.Release(tx, 1)
+				return nil
+			})
+		}
+		return nil
+	}
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		for range workers * jobsEach {
+			if _, err := prop.Send(ctx, jobs.Queue, "job"); err != nil {
+				return err
+			}
+		}
+		return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			for range workers {
+				s.Go("worker", work)
+			}
+			return nil
+		})
+	}).Err)
+	require.LessOrEqual(t, jobs.runs, runsPerJobMax*workers*jobsEach)
 }

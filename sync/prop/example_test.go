@@ -52,6 +52,16 @@ func ExampleSource() {
 	// normal
 }
 
+// To go on when there is nothing to take, give Select an alternative. Handling the ErrRetry of Take would still wait.
+func ExampleSource_withoutWaiting() {
+	jobs := queue.FIFO(4, queue.Wait[string]())
+	idle := func(*stm.Tx) (string, error) { return "nothing", nil }
+	fmt.Println(stm.Atomically(context.Background(), func(tx *stm.Tx) (string, error) {
+		return stm.Select(tx, jobs.Take, idle)
+	}))
+	// Output: nothing <nil>
+}
+
 func ExampleAll() {
 	ctx := context.Background()
 	q := queue.FIFO(4, queue.Wait[int]())
@@ -84,6 +94,17 @@ func ExampleBatch() {
 	// Output:
 	// [0 1 2] <nil>
 	// [3 4] <nil>
+}
+
+// To empty a queue, ask for its length. With a huge number instead, the transaction could follow a busy sender for ever.
+func ExampleRest() {
+	ctx := context.Background()
+	q := queue.Unbounded[int](new(queue.Gauge))
+	for v := range 3 {
+		_, _ = prop.Send(ctx, q, v)
+	}
+	fmt.Println(stm.Query(ctx, func(tx *stm.Tx) []int { return prop.Rest(tx, q, q.Len(tx)) }))
+	// Output: [0 1 2] <nil>
 }
 
 // A line makes any waiting transaction fair.

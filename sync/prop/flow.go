@@ -36,7 +36,8 @@ func All[T any](ctx context.Context, s Source[T]) iter.Seq2[T, error] {
 }
 
 // Batch waits for a first value and takes with it what else is there, at most n values, in one transaction. The more a
-// consumer is behind, the more it does at once. An n below 1 counts as 1.
+// consumer is behind, the more it does at once. An n below 1 counts as 1. Keep n modest for a source without a bound,
+// or the transaction can follow a busy sender for ever.
 func Batch[T any](ctx context.Context, s Source[T], n int) ([]T, error) {
 	return stm.Atomically(ctx, func(tx *stm.Tx) ([]T, error) {
 		v, err := s.Take(tx)
@@ -48,6 +49,7 @@ func Batch[T any](ctx context.Context, s Source[T], n int) ([]T, error) {
 }
 
 // Rest takes what is there, at most n values, and waits for nothing. An error of s is left for the next Take to meet.
+// For a source without a bound pass its Len or a modest n, or the transaction can follow a busy sender for ever.
 func Rest[T any](tx *stm.Tx, s Source[T], n int) (batch []T) {
 	for len(batch) < n {
 		v, err := stm.Select(tx, s.Take, nothing[T])

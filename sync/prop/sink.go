@@ -17,6 +17,7 @@ var ErrFull = errors.New("prop: full")
 type Sink[T any] interface {
 	// Put hands v over and tells what was lost to make room for it, which may be v itself. It returns stm.ErrRetry if it
 	// has to wait, ErrFull if it refuses v, ErrClosed after Close. With an error nothing has changed.
+	// As with [Source.Take], only [stm.Select] can avoid the wait.
 	Put(tx *stm.Tx, v T) (Lost[T], error)
 
 	// Close ends the stream of values. What was put before can still be taken.
@@ -40,6 +41,7 @@ type Sender[T any] interface {
 // Source gives values.
 type Source[T any] interface {
 	// Take gives the next value. It returns stm.ErrRetry if it has to wait, ErrClosed if nothing will come any more.
+	// The transaction may wait even if its body handles that ErrRetry, so use [stm.Select] to do something else instead.
 	Take(tx *stm.Tx) (T, error)
 
 	Props() Props
