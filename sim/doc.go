@@ -41,7 +41,7 @@
 // labelled Vars it waits for, and with [Record] a cycle among them; a [PanicError] has the stack; [ErrGoexit] is what t.FailNow in a task becomes (the test
 // has failed, and Run still returns); [ErrEndless] stops a run whose time stands still; a [LeakError] names tasks that
 // the scenario has not joined. Ways out of the world that plain Go offers (a go statement, context.Background,
-// context.WithTimeout, a nested Run, a transaction or a look at the clock inside a body) panic with the reason, and a
+// a wait under context.WithTimeout, a nested Run, a transaction or a look at the clock inside a body) panic with the reason, and a
 // panic ends the run. A step that blocks outside the world or never ends is a [StuckError]; [Guard] finds goroutines and,
 // in a bubble of testing/synctest, real sleeps, as an [EscapeError].
 //
@@ -56,6 +56,7 @@
 // a task) appears there, not in the Report. The context of another world that runs at the same time is noticed only by
 // its Vars. Deferred functions of tasks that are unwound at the end do run; whatever they ask of the world has no
 // effect. Tasks must not call runtime.LockOSThread. Virtual time ends after about 250 years; later timers never fire.
+// time.Since, time.AfterFunc and a context.WithTimeout that is only polled stay in real time, and nothing reports them.
 // A registry scope keeps about 50 bytes for each task that it has run, until the scope ends.
 //
 // # Sources
