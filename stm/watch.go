@@ -10,6 +10,7 @@ import (
 // Watch yields q's value, and then each new one. Values that were replaced while the loop was busy are skipped; the last
 // one never is. If q retries, Watch waits. It ends when the loop does, or with an error once ctx is done, even if a
 // new value is ready. Values are compared as by ==, except that a NaN equals a NaN, also in a field or an element.
+// After a NaN, a slice, map or function in an interface is not compared.
 func Watch[T comparable](ctx context.Context, q func(tx *Tx) T) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		cancelled := func() bool {
@@ -62,6 +63,8 @@ func sameParts(a, b reflect.Value) bool {
 		return allSame(a.NumField(), a.Field, b.Field)
 	case reflect.Array:
 		return allSame(a.Len(), a.Index, b.Index)
+	case reflect.Slice, reflect.Map, reflect.Func: // in an interface after the NaN, where == has not come to panic
+		return true
 	}
 	return a.Equal(b)
 }

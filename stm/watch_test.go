@@ -55,3 +55,20 @@ func TestSameTakesOnlyNaNsForEqual(t *testing.T) {
 	}
 	require.True(t, same(beside{nan, 0.0}, beside{-nan, math.Copysign(0, -1)}), "as for ==, the sign of zero is no change")
 }
+
+// failures is an error that == cannot compare.
+type failures []string
+
+func (failures) Error() string { return "failures" }
+
+// Since == stops at the NaN, such a value can be watched.
+func TestSameSkipsWhatCannotBeComparedAfterANaN(t *testing.T) {
+	type reading struct {
+		mean  float64
+		err   error
+		state string
+	}
+	failed := func(state string) reading { return reading{math.NaN(), failures{"no samples"}, state} }
+	require.True(t, same(failed("retrying"), failed("retrying")))
+	require.False(t, same(failed("retrying"), failed("stopped")))
+}
