@@ -59,8 +59,8 @@ func (s *Semaphore) Acquire(ctx context.Context, n int) error {
 
 // TryAcquire takes n permits if they are free and nobody waits. It always grants zero permits.
 //
-// A transaction that waits for it runs at every release and never succeeds while others wait in Acquire, so send all
-// takers through one [prop.InLine], as the examples do.
+// A transaction that waits for it runs at every release and never succeeds while others wait in Acquire, so let all
+// takers wait in [prop.InLine], as the examples do. Only takers that wait for the same things may share a line.
 func (s *Semaphore) TryAcquire(tx *stm.Tx, n int) bool {
 	s.check(n)
 	return n == 0 || s.line.Empty(tx) && s.take(tx, n)

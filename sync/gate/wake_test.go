@@ -80,3 +80,29 @@ func TestJobAndPermitWakeOneWorker(t *testing.T) {
 	}).Err)
 	require.LessOrEqual(t, jobs.runs, runsPerJobMax*workers*jobsEach)
 }
+
+// An idle worker is first in its line, and holds up whoever comes after it although permits are free.
+func TestTakerOfAPermitAloneNeedsItsOwnLine(t *testing.T) {
+	takeBesideIdleWorker := func(workers, own *prop.Line) error {
+		return sim.Run(1, func(ctx context.Context) error {
+			jobs, permits := queue.FIFO(1, queue.Wait[string]()), gate.NewSemaphore(4)
+			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				s.Go("worker", func(ctx context.Context) error {
+					_, err := takeJob(ctx, workers, jobs, permits)
+					return err
+				})
+				if err := env.Sleep(ctx, time.Second); err != nil {
+					return err
+				}
+				_, err := prop.InLine(ctx, own, func(tx *stm.Tx) (prop.Lost[string], error) {
+					tx.Check(permits.TryAcquire(tx, 1))
+					return jobs.Put(tx, "job")
+				})
+				return err
+			})
+		}).Err
+	}
+	require.NoError(t, takeBesideIdleWorker(prop.NewLine("workers"), prop.NewLine("producers")))
+	shared := prop.NewLine("all")
+	require.ErrorAs(t, takeBesideIdleWorker(shared, shared), new(*sim.DeadlockError))
+}

@@ -17,7 +17,7 @@ var ErrFull = errors.New("prop: full")
 type Sink[T any] interface {
 	// Put hands v over and tells what was lost to make room for it, which may be v itself. It returns stm.ErrRetry if it
 	// has to wait, ErrFull if it refuses v, ErrClosed after Close. With an error nothing has changed.
-	// As with [Source.Take], only [stm.Select] can avoid the wait.
+	// As with [Source.Take], use [stm.Select] to avoid the wait.
 	Put(tx *stm.Tx, v T) (Lost[T], error)
 
 	// Close ends the stream of values. What was put before can still be taken.
