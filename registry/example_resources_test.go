@@ -28,29 +28,34 @@ func begin(s *registry.Scope, db *sql.DB) (*registry.Handle[*sql.Tx], error) {
 	return registry.Acquire(s, "transaction", open, rollBack)
 }
 
-// The body commits, because a close function cannot see whether the scope has failed.
+// The body commits, because a close function cannot see whether the scope has failed. The work has a scope of its own,
+// so that the commit waits for its tasks and follows none that has failed.
 func ExampleAcquire_transaction() {
 	db := sql.OpenDB(fakeDatabase{log: func(what string) { fmt.Println(what) }})
 	defer db.Close()
-	transact := func(ctx context.Context, work func(*sql.Tx) error) error {
-		return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+	transact := func(ctx context.Context, work func(*registry.Scope, *sql.Tx) error) error {
+		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			h, err := begin(s, db)
 			if err != nil {
 				return err
 			}
-			if err := work(h.Value()); err != nil {
+			err = registry.Run(ctx, func(_ context.Context, tasks *registry.Scope) error { return work(tasks, h.Value()) })
+			if err != nil {
 				return err
 			}
 			return h.Value().Commit()
 		})
 	}
-	fmt.Println(transact(context.Background(), func(*sql.Tx) error { return nil }))
-	fmt.Println(transact(context.Background(), func(*sql.Tx) error { return errors.New("no such account") }))
+	fmt.Println(transact(context.Background(), func(*registry.Scope, *sql.Tx) error { return nil }))
+	fmt.Println(transact(context.Background(), func(tasks *registry.Scope, _ *sql.Tx) error {
+		tasks.Go("debit", func(context.Context) error { return errors.New("no such account") })
+		return nil
+	}))
 	// Output:
 	// commit
 	// <nil>
 	// rollback
-	// no such account
+	// debit: no such account
 }
 
 // accept waits for a connection. If ctx ends first, it closes the listener, since nothing else interrupts Accept.
