@@ -44,6 +44,8 @@
 //
 // A direction of a stream holds at most Config.WindowBytes that were not read; when full, Write waits. A node holds at most
 // AcceptMax inbound streams that nobody has accepted; what does not fit is reset. Datagrams that find no room are dropped and counted.
+// By default a node accepts every protocol and any number of open streams, which libp2p does not. Set NodeConfig.Protocols and
+// NodeConfig.StreamsPeerMax, so that a simulation finds an unbound protocol or a session that is never closed.
 //
 // # Testing
 //

@@ -53,6 +53,16 @@ type NodeConfig struct {
 
 	BytesPerSecond int // that the node sends, over all its links together; 0: each link has Config.BytesPerSecond
 	Datagrams      DatagramConfig
+
+	// Protocols lists the protocols whose streams the node accepts, like libp2p.Config.Protocols. The opener
+	// of another stream gets p2p.ErrProtocol from Read or Write. With nil the node accepts every protocol,
+	// and with an empty list none.
+	Protocols []string
+
+	// StreamsPeerMax bounds the open streams with one peer in each direction, like the field of
+	// libp2p.HostConfig, whose default is 32. Beyond it Open fails, and an inbound stream is reset. A stream
+	// counts until this node resets it, as closing its session does. The default is no limit.
+	StreamsPeerMax int
 }
 
 const acceptDefault = 64

@@ -33,6 +33,8 @@ type conn struct {
 	peer    *Node
 	link    *Link
 	out, in *way
+
+	ours, theirs *streamLimit // of the streams that this side opens, here and at the peer
 }
 
 type inbound struct {
@@ -165,8 +167,8 @@ func (n *Node) join(tx *stm.Tx, at p2p.PeerID, patience time.Time) error {
 		link.there.setThrottle(tx, throttles[n.id])
 		link.back.setThrottle(tx, throttles[at])
 	}
-	n.add(tx, conn{other, link, link.there, link.back})
-	other.add(tx, conn{n, link, link.back, link.there})
+	n.add(tx, conn{other, link, link.there, link.back, n.newStreamLimit(), other.newStreamLimit()})
+	other.add(tx, conn{n, link, link.back, link.there, other.newStreamLimit(), n.newStreamLimit()})
 	return nil
 }
 
@@ -192,8 +194,9 @@ func (n *Node) remove(tx *stm.Tx, link *Link) {
 // Open implements p2p.Network.
 func (n *Node) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p2p.Stream, error) {
 	type opened struct {
-		mine p2p.Stream
-		full *Stream // no room at the other side
+		mine    p2p.Stream
+		refused *Stream // the other end, if the peer does not take it
+		code    p2p.Code
 	}
 	delays := n.delays(peer)
 	o, err := stm.Atomically(ctx, func(tx *stm.Tx) (opened, error) {
@@ -202,22 +205,31 @@ func (n *Node) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p2p.
 			return opened{}, fmt.Errorf("simnet: %s to %s: %w", n.id, peer, p2p.ErrGone)
 		}
 		mine, theirs := c.link.pipe(c.out, c.in)
+		switch {
+		case !c.ours.admit(tx, mine):
+			return opened{}, fmt.Errorf("simnet: %s opens %s to %s: too many open streams, limit is %d", n.id, protocol, peer, c.ours.max)
+		case !c.theirs.admit(tx, theirs):
+			return opened{mine, theirs, codeLimit}, nil
+		case !c.peer.speaks(protocol):
+			mine.unspoken = fmt.Errorf("simnet: %w: %s", p2p.ErrProtocol, protocol)
+			return opened{mine, theirs, codeNoProtocol}, nil
+		}
 		in := inbound{p2p.Incoming{Peer: n.self, Protocol: protocol, Stream: theirs}, n.world.now(tx).Add(delays), c.out}
 		waiting := c.peer.inbox.Get(tx)
 		if len(waiting) >= c.peer.cfg.AcceptMax { // a stream held up on a lost connection never arrives
 			waiting = slices.DeleteFunc(slices.Clone(waiting), func(in inbound) bool { return in.way.clogged(tx) && in.way.link.Down(tx) })
 		}
 		if len(waiting) >= c.peer.cfg.AcceptMax {
-			return opened{mine, theirs}, nil
+			return opened{mine, theirs, p2p.CodeShutdown}, nil
 		}
 		c.peer.inbox.Set(tx, append(waiting[:len(waiting):len(waiting)], in))
-		return opened{mine, nil}, nil
+		return opened{mine: mine}, nil
 	})
 	if err == nil {
 		n.world.note("opens", protocol, "to", string(peer))
 	}
-	if o.full != nil {
-		o.full.Reset(p2p.CodeShutdown)
+	if o.refused != nil {
+		o.refused.Reset(o.code)
 	}
 	return o.mine, err
 }

@@ -3,6 +3,7 @@ package simnet
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -20,6 +21,7 @@ type Stream struct {
 	reading, writing call
 	names            []string // of messages that are about to be written, if the run keeps a record
 	content          string   // of the next message; see Describe
+	unspoken         error    // the reason for the peer's reset, if it lacks the protocol
 }
 
 var errWriteClosed = errors.New("simnet: write after CloseWrite")
@@ -35,6 +37,9 @@ func (s *Stream) dead(tx *stm.Tx, r *reset) error {
 	switch {
 	case r == nil:
 	case !r.err.Remote, !s.in.way.clogged(tx) && s.link.world.reached(tx, r.at):
+		if r.err.Remote && s.unspoken != nil {
+			return fmt.Errorf("%w: %w", s.unspoken, r.err)
+		}
 		return r.err
 	}
 	if s.link.Down(tx) {
