@@ -35,6 +35,8 @@ func (pr *prober) pause(ctx context.Context, last probe, changed func(*stm.Tx) b
 		_ = awaitFor(ctx, pr.config.Timeout, changed)
 		return
 	}
-	due := env.Now(ctx).Truncate(pr.config.Timeout).Add(quietTimeouts * pr.config.Timeout)
+	now := env.Now(ctx)
+	wall := now.Truncate(pr.config.Timeout).Add(quietTimeouts * pr.config.Timeout)
+	due := now.Add(wall.Sub(now)) // with the monotonic reading, so that setting the clock back does not put it off
 	_ = await(ctx, func(tx *stm.Tx) bool { return changed(tx) || !pr.quiet(tx) || env.Reached(tx, due) })
 }
