@@ -189,3 +189,6 @@ func (n *Node) EvidenceTransaction(e ledger.Evidence) []byte {
 	}
 	return n.slashing.EvidenceTransaction(e)
 }
+
+// StartedAt returns the tip with which the node has started.
+func (n *Node) StartedAt() chain.Tip { return n.startedAt }

@@ -30,6 +30,11 @@ func newHistory(g chain.Genesis) history {
 
 func (h *history) height() chain.BlockNo { return chain.BlockNo(len(h.blocks) - 1) }
 
+// has reports whether a block is in the final chain.
+func (h *history) has(block chain.Tip) bool {
+	return block.BlockNo <= h.height() && h.blocks[block.BlockNo].tip == block
+}
+
 // follow compares a node with the history, and appends the blocks that it is the first to finalize.
 func (w *network) follow(ctx context.Context, m *member) error {
 	n, h := m.node, &w.history

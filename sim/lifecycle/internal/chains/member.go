@@ -76,6 +76,8 @@ type member struct {
 	health  *health.Monitor
 	warning node.PeerEvent // the last one
 	watch   watch
+
+	startedAt chain.Tip // what its store held
 }
 
 func (w *network) newMember(ctx context.Context, i int, name string) *member {

@@ -106,6 +106,9 @@ func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error 
 		release = w.withForger(m)
 	}
 	m.node, err = release.Start(m.files.Mount(ctx), s, w.config(m, m.store), bind, links)
+	if err == nil {
+		m.startedAt = m.node.StartedAt()
+	}
 	return err
 }
 

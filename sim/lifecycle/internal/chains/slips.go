@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
@@ -71,14 +72,27 @@ func (w *network) restoreLate(ctx context.Context, r *rand.Rand, late []*member,
 	return nil
 }
 
-// checkMissed requires that a node which dials a restored one says why it is refused.
+// checkMissed requires that a node which holds lost blocks and dials a restored one says why it is refused.
 func (w *network) checkMissed(ctx context.Context, m *member) error {
 	restored := w.membersWhere(func(other *member) bool { return !other.astray && w.dials(m, other) })
 	named := slices.ContainsFunc(query(ctx, m.health.Conditions), func(c health.Condition) bool { return c.Kind == health.WrongEra })
-	if len(restored) > 0 && !named {
+	if len(restored) > 0 && !named && !m.holdsNoLostBlock(ctx, &w.history, w.slot) {
 		return fmt.Errorf("%s does not say that it has missed a restore", m.name)
 	}
 	return nil
+}
+
+// holdsNoLostBlock reports whether a node that has missed a restore has only had blocks of the restored chain
+// since its start. Nobody refuses such a node. A node that does not vote need not sync its last blocks, so a
+// power loss can take all that it had above the backup.
+func (m *member) holdsNoLostBlock(ctx context.Context, restored *history, slot time.Duration) bool {
+	// Its present block is not enough: it must not get from a lost block to the restored chain in silence.
+	if m.node == nil || !restored.has(m.startedAt) {
+		return false
+	}
+	// It may have fetched lost blocks from another late node. The observer needs a slot to catch up with it.
+	final := query(ctx, m.node.Core.Finalized)
+	return env.Sleep(ctx, 2*slot) == nil && restored.has(final)
 }
 
 // drill tries a validator's backup on a spare machine, which dials the live nodes. The validator then restarts.
