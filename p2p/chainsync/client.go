@@ -31,7 +31,7 @@ func Follow(ctx context.Context, c p2p.Conn, cfg ClientConfig) error {
 	if err := cfg.complete(); err != nil {
 		return err
 	}
-	idle, s := NewInitiator(ctx, c)
+	idle, s := NewInitiator(ctx, excusingQuiet(c))
 	cl := &client{cfg: cfg, s: s, oldest: math.MaxUint64}
 	cl.mine = &Candidate{peer: c.Peer, fragment: stm.NewVar(chain.Fragment{}).Label("chainsync.candidate")}
 	if cfg.TrackProgress {
@@ -54,6 +54,22 @@ func Follow(ctx context.Context, c p2p.Conn, cfg ClientConfig) error {
 			return err
 		}
 	}
+}
+
+// excusingQuiet returns a connection that does not report a peer whose chain has not grown for an hour,
+// since nobody may have made a block. The session still ends.
+func excusingQuiet(c p2p.Conn) p2p.Conn {
+	report := c.Report
+	if report == nil {
+		return c
+	}
+	c.Report = func(ctx context.Context, v *p2p.Violation) {
+		quiet := v.Kind == p2p.Timeout && v.State == StateMustReply
+		if !quiet {
+			report(ctx, v)
+		}
+	}
+	return c
 }
 
 // errLost says that the peer has left the history that we share without breaking a rule: start anew.

@@ -36,6 +36,7 @@
 // # Limits
 //
 // 64 points a FindIntersect. A client may rest an hour between requests, a server take an hour for the next block, 60 s for any other answer.
+// After an hour without a block Follow returns the timeout, but does not report it, since the whole chain may be quiet.
 // The initiator holds at most 64 headers that it has not judged.
 //
 // # Sources
