@@ -81,6 +81,7 @@ type node struct {
 
 func newNode(ctx context.Context, l Limits) *node {
 	l.Match = matches
+	l.GoneMax = 1 << 16
 	p, err := NewPool(ctx, l)
 	if err != nil {
 		panic(err)
@@ -92,7 +93,7 @@ func (n *node) config() Config[vote] {
 	return Config[vote]{
 		Match:  matches,
 		Parse:  parseVote,
-		New:    func(tx *stm.Tx, _ p2p.PeerID, f Read[vote]) bool { return !n.pool.Has(tx, f.ID) },
+		New:    func(tx *stm.Tx, _ p2p.PeerID, f Read[vote]) bool { return !n.pool.Known(tx, f.ID) },
 		Verify: verifyVotes,
 		Take: func(tx *stm.Tx, b Batch[vote]) error {
 			for _, f := range b.Facts {

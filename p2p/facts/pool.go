@@ -25,6 +25,10 @@ type Limits struct {
 	FactsMax int                            // of each urgency, default 4096; then the oldest is forgotten
 	BytesMax int                            // of each urgency, default 16 MiB; likewise
 	Match    func(filter, fact []byte) bool // whether a filter lets a fact pass; nil: every one does
+
+	// GoneMax is how many IDs [Pool.Known] remembers of facts that have left the pool; then the oldest is
+	// forgotten. The default is none. A node that relays needs several times as many as the pool holds.
+	GoneMax int
 }
 
 // Pool is a bounded set of facts, in the order in which they were added: a Source for what a node says and relays. Any task may use it.
@@ -32,6 +36,7 @@ type Pool struct {
 	limits Limits
 	lanes  [urgencies]*stm.Var[lane]
 	places *stm.Var[persist.Trie[chain.Hash, place]]
+	gone   *stm.Var[goneIDs]
 }
 
 // lane holds the facts of one urgency.
@@ -57,10 +62,14 @@ func NewPool(ctx context.Context, l Limits) (*Pool, error) {
 	if l.FactsMax < 1 || l.BytesMax < 1 {
 		return nil, fmt.Errorf("facts: Limits: FactsMax %d and BytesMax %d must be positive", l.FactsMax, l.BytesMax)
 	}
+	if l.GoneMax < 0 {
+		return nil, fmt.Errorf("facts: Limits.GoneMax is %d, must not be negative", l.GoneMax)
+	}
 	if l.Match == nil {
 		l.Match = func(_, _ []byte) bool { return true }
 	}
 	p := &Pool{limits: l, places: stm.NewVar(persist.Trie[chain.Hash, place]{}).Label("facts.places")}
+	p.gone = stm.NewVar(goneIDs{}).Label("facts.gone")
 	first := uint64(max(0, env.Now(ctx).UnixNano()))
 	for u := range p.lanes {
 		p.lanes[u] = stm.NewVar(lane{facts: persist.NewSeq[Fact](first)}).Label(fmt.Sprintf("facts.lane %d", u))
@@ -74,6 +83,20 @@ func (p *Pool) Has(tx *stm.Tx, id chain.Hash) bool {
 	return ok
 }
 
+// Known reports whether the pool holds a fact, or remembers it among the last Limits.GoneMax that were pushed
+// out or forgotten. A node that relays must ask this in Config.New. With Has, full pools take back what they have
+// just pushed out, and pass it around for ever.
+func (p *Pool) Known(tx *stm.Tx, id chain.Hash) bool {
+	return p.Has(tx, id) || p.gone.Get(tx).has(id)
+}
+
+// remember keeps the ID of a fact that has left, for Known.
+func (p *Pool) remember(tx *stm.Tx, id chain.Hash) {
+	if p.limits.GoneMax > 0 {
+		p.gone.Set(tx, p.gone.Get(tx).with(id, p.limits.GoneMax))
+	}
+}
+
 // Add says a fact to all who pull, once more if the pool holds it already. One that is larger than the pool is no fact of its.
 func (p *Pool) Add(tx *stm.Tx, u Urgency, f Fact) {
 	if len(f.Raw) > p.limits.BytesMax {
@@ -85,6 +108,7 @@ func (p *Pool) Add(tx *stm.Tx, u Urgency, f Fact) {
 	for l.facts.Len() > p.limits.FactsMax || l.bytes > p.limits.BytesMax {
 		for n, old := range l.facts.All() {
 			l.facts, l.bytes, places = l.facts.Drop(n+1), l.bytes-len(old.Raw), places.Delete(old.ID)
+			p.remember(tx, old.ID)
 			break
 		}
 	}
@@ -111,6 +135,7 @@ func (p *Pool) Forget(tx *stm.Tx, useless func(fact []byte) bool) {
 		for _, f := range l.Get(tx).facts.All() {
 			if useless(f.Raw) {
 				p.forget(tx, f.ID)
+				p.remember(tx, f.ID)
 			}
 		}
 	}
