@@ -66,7 +66,7 @@ func (n *Network) Connect(ctx context.Context, addr string) (p2p.PeerID, error) 
 
 // dial returns a working connection that the host has, or makes one.
 func (n *Network) dial(ctx context.Context, info *peer.AddrInfo) (network.Conn, error) {
-	conn, silent := n.reattach(ctx, info.ID)
+	conn, silent := n.reattach(ctx, info.ID, always)
 	if conn != nil {
 		return conn, nil
 	}

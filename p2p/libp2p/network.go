@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/rejoin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -30,6 +31,9 @@ type Network struct {
 	retained retained
 	reserve  *reserve   // nil unless the host is of NewHost
 	evicting sync.Mutex // for makeRoom
+
+	parked *parked
+	rejoinHook
 }
 
 var (
@@ -55,6 +59,8 @@ func Bind(s *registry.Scope, h host.Host, cfg Config) (*Network, error) {
 		table: stm.NewVar(table{}).Label("libp2p.table"),
 		over:  stm.NewVar(false).Label("libp2p.over"),
 	}
+	n.parked = newParked(n)
+	n.rejoinHook = rejoin.NewHook[p2p.PeerID](n.parked)
 	if own, ok := h.(*ownHost); ok {
 		n.reserve = own.reserve
 	}
@@ -154,14 +160,18 @@ func (n *Network) Connected(tx *stm.Tx) []p2p.PeerID {
 
 // Disconnect drops a peer. On a shared host it resets the Network's streams with the code and leaves the
 // connections open. The peer then counts as connected again after Connect, or once it opens a stream or
-// a connection while Config.Refuse lets it.
+// a connection while Config.Refuse lets it. mesh.Run takes back only the peers that the program has not disconnected.
 //
 // On an exclusive host it closes every connection to the peer. For us they are gone when it returns; the peer is told by a task. Over TCP it has a second to hear why and to hang up, and
 // keeps its place among the connections for as long. Over QUIC a peer whose cores are busy may miss the reason: what it sends once we have forgotten the connection, a few round
 // trips later, is answered by a stateless reset (RFC 9000, 10.3), which quic-go heeds before what came earlier.
 func (n *Network) Disconnect(peer p2p.PeerID, code p2p.Code) {
+	shared := n.Shared()
 	links, _ := stm.Query(context.Background(), func(tx *stm.Tx) []*link {
 		links := n.table.Get(tx).of(peer)
+		if shared {
+			n.parked.dismiss(tx, peer, links)
+		}
 		for _, l := range links {
 			l.lose(tx, &GoneError{Code: code})
 		}

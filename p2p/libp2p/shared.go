@@ -68,12 +68,16 @@ func (n *Network) coexist(fresh *link) {
 	}
 }
 
-// detach removes a lost link and resets its streams, without touching the connection. Connect, or a
-// stream that the peer opens, makes a new link for it.
+// detach removes a lost link and resets its streams, without touching the connection. Connect, mesh.Run
+// or a stream that the peer opens makes a new link for it.
 func (l *link) detach(code p2p.Code) {
 	n := l.net
+	open := !l.conn.IsClosed()
 	_ = do(func(tx *stm.Tx) {
 		t := n.table.Get(tx)
+		if open && slices.Contains(t[l.peer], l) { // after a first detach the connection may have another link
+			n.parked.add(tx, l)
+		}
 		rest := slices.DeleteFunc(slices.Clone(t[l.peer]), func(m *link) bool { return m == l })
 		n.table.Set(tx, t.with(l.peer, rest))
 		n.inbox.purge(tx, l)
@@ -83,9 +87,9 @@ func (l *link) detach(code p2p.Code) {
 	n.retag(l.peer)
 }
 
-// reattach makes links for the connections that a shared host has kept to a dropped peer. It returns
-// one that it attached, if any, and those on which the peer does not answer.
-func (n *Network) reattach(ctx context.Context, id peer.ID) (attached network.Conn, silent []network.Conn) {
+// reattach makes links for the connections that a shared host has kept to a dropped peer, if wanted
+// holds. It returns one that it attached, if any, and those on which the peer does not answer.
+func (n *Network) reattach(ctx context.Context, id peer.ID, wanted func(*stm.Tx) bool) (attached network.Conn, silent []network.Conn) {
 	if !n.Shared() {
 		return nil, nil
 	}
@@ -99,7 +103,7 @@ func (n *Network) reattach(ctx context.Context, id peer.ID) (attached network.Co
 		}
 		if errors.Is(err, errNoAnswer) {
 			silent = append(silent, conn)
-		} else if n.add(conn) != nil {
+		} else if n.addIf(conn, wanted) != nil {
 			attached = conn
 		}
 	}

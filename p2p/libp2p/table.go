@@ -71,14 +71,26 @@ type verdict struct {
 
 // add enters a connection and gives its link; nil if the network has ended or leaves the connection alone.
 // It is called by libp2p's callbacks, and by who may be ahead of them.
-func (n *Network) add(c network.Conn) *link {
+func (n *Network) add(c network.Conn) *link { return n.addIf(c, always) }
+
+func always(*stm.Tx) bool { return true }
+
+// addIf is like add, but leaves the connection alone unless wanted holds.
+func (n *Network) addIf(c network.Conn, wanted func(*stm.Tx) bool) *link {
 	made := newLink(n, c)
 	refused, shared := n.cfg.Refuse(made.peer), n.Shared()
-	if c.Stat().Limited || refused && shared {
+	if c.Stat().Limited {
+		return nil
+	}
+	if refused && shared {
+		_ = do(func(tx *stm.Tx) { n.parked.add(tx, made) })
+		if c.IsClosed() { // its Disconnected may have come before
+			n.remove(c)
+		}
 		return nil
 	}
 	v, _ := stm.Atomically(context.Background(), func(tx *stm.Tx) (verdict, error) {
-		if n.over.Get(tx) {
+		if n.over.Get(tx) || !wanted(tx) {
 			return verdict{}, nil
 		}
 		t := n.table.Get(tx)
@@ -88,6 +100,7 @@ func (n *Network) add(c network.Conn) *link {
 		links := append(slices.Clip(t[made.peer]), made)
 		if shared {
 			slices.SortStableFunc(links, byPreference)
+			n.parked.resume(tx, made)
 			n.table.Set(tx, t.with(made.peer, links))
 			return verdict{link: made, fresh: true}, nil
 		}
@@ -139,6 +152,7 @@ func (n *Network) remove(c network.Conn) {
 	if l != nil {
 		l.detach(0)
 	}
+	_ = do(func(tx *stm.Tx) { n.parked.remove(tx, c) }) // last, since a link can be parked until it is detached
 }
 
 // epitaph is why a closed connection ended. libp2p tells only who asks it for one more stream; that does not block.

@@ -51,7 +51,8 @@ type Config struct {
 	Dial []string
 
 	// Scores receives violations. A peer that it refuses is disconnected and gets no sessions. With
-	// nil, a violation only disconnects the peer.
+	// nil, a violation only disconnects the peer. A peer that reads too slowly (p2p.Stalled) is not
+	// scored. It loses that session, and its connection only if the network has no p2p.Prober.
 	Scores Scores
 
 	Tracer trace.Tracer[Failed]

@@ -5,6 +5,11 @@
 // Run is made of [Serve], [Accept], [ForEach], [KeepConnected] and [Backoff]. Call those directly for
 // another policy, as package node does for its handshake and the consensus host for its groups.
 //
+// A shared libp2p host keeps the connection of a dropped peer, which therefore does not dial again. Run
+// probes such a peer every 2 s, and takes it back once it answers and is neither banned nor refused.
+// A peer that the program has disconnected stays out, as libp2p's Network.Disconnect describes. If you wrap
+// that network, embed the *libp2p.Network itself, since Run cannot do this through an interface.
+//
 // # Concurrency
 //
 // Each side of a session has its own task, so the functions of a [Config] must be safe for concurrent

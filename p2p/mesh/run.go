@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/rejoin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -19,6 +20,7 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	r := &runner{Config: c, dialled: stm.NewVar(make([]p2p.PeerID, len(c.Dial))).Label("mesh.dialled")}
+	r.parked = rejoin.Of[p2p.PeerID](c.Network)
 	if c.UnsupportedPause > 0 {
 		r.silent = tmap.New[string, struct{}]().Label("mesh.silent")
 	}
@@ -34,6 +36,9 @@ func Run(ctx context.Context, c Config) error {
 			}
 		}
 		s.Go("ban", func(ctx context.Context) error { return ForEach(ctx, r.bannedPeers, r.keepOut) })
+		if r.parked != nil {
+			s.Go("readmit", func(ctx context.Context) error { return ForEach(ctx, r.parked.Absent, r.readmit) })
+		}
 		return serve(ctx, c.Network, limits, func(in p2p.Incoming) func(context.Context) error { return r.route(ctx, in) })
 	}, registry.WithName("mesh"))
 }
@@ -41,7 +46,8 @@ func Run(ctx context.Context, c Config) error {
 // runner is one call of Run.
 type runner struct {
 	Config
-	dialled *stm.Var[[]p2p.PeerID] // the peer that was last reached at each address of Dial
+	dialled *stm.Var[[]p2p.PeerID]   // the peer that was last reached at each address of Dial
+	parked  rejoin.Peers[p2p.PeerID] // nil if the network never keeps the connection of a dropped peer
 
 	// silent has a key while its peer has opened no session since our latest attempt began. It is nil
 	// without UnsupportedPause.
@@ -106,10 +112,11 @@ func (r *runner) route(ctx context.Context, in p2p.Incoming) func(context.Contex
 }
 
 func (r *runner) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
+	_, probed := stream.(p2p.Prober)
 	return p2p.Conn{
 		Peer:      peer,
 		Stream:    stream,
-		Report:    r.report,
+		Report:    func(ctx context.Context, v *p2p.Violation) { r.report(ctx, v, probed) },
 		Essential: func(ctx context.Context) bool { return r.essential(ctx, peer) },
 	}
 }
@@ -118,14 +125,19 @@ func (r *runner) essential(ctx context.Context, peer p2p.PeerID) bool {
 	return slices.Contains(r.dialled.Load(ctx), peer)
 }
 
-// report disconnects a slow peer too, because its connection may be dead.
-func (r *runner) report(ctx context.Context, v *p2p.Violation) {
+// report disconnects a slow peer too, because its connection may be dead. A peer that does not read
+// only applies back-pressure, so it is never scored. If the session has probed it, the connection
+// is alive, and the peer keeps its other sessions.
+func (r *runner) report(ctx context.Context, v *p2p.Violation, probed bool) {
 	r.Tracer.Emit(ctx, Failed{Peer: v.Peer, Protocol: v.Protocol, Err: v})
-	excused := (v.Kind == p2p.Timeout || v.Kind == p2p.Stalled) && r.essential(ctx, v.Peer)
+	if v.Kind == p2p.Stalled && probed {
+		return
+	}
+	excused := v.Kind == p2p.Stalled || v.Kind == p2p.Timeout && r.essential(ctx, v.Peer)
 	if r.Scores != nil && !excused {
 		r.Scores.Report(ctx, v)
 	}
-	r.Network.Disconnect(v.Peer, p2p.CodeViolation)
+	r.drop(v.Peer)
 }
 
 // trace leaves out cancellations, and the violations that report has traced.
@@ -150,7 +162,7 @@ func (r *runner) bannedPeers(tx *stm.Tx) []p2p.PeerID {
 // keepOut disconnects a peer until ctx ends, since it may return before ForEach sees it leave.
 func (r *runner) keepOut(ctx context.Context, peer p2p.PeerID) error {
 	for {
-		r.Network.Disconnect(peer, p2p.CodeViolation)
+		r.drop(peer)
 		if err := env.Sleep(ctx, retryMax); err != nil {
 			return err
 		}
