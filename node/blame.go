@@ -27,7 +27,7 @@ type blameless struct{ error }
 func (e blameless) Unwrap() error { return e.error }
 
 // conduct decides what a peer's misbehaviour costs it. A ban needs proof of malice, and a validator
-// or a peer of Config.Dial is never refused for being slow.
+// or a peer of Config.Dial is never refused for being slow. No peer is refused for reading slowly.
 type conduct struct {
 	cfg     *settings
 	alerts  *alerts
@@ -132,6 +132,11 @@ func (c *conduct) report(ctx context.Context, v *p2p.Violation) {
 	if peers.PenaltyOf(v.Kind) == peers.Slowness {
 		if c.essential(ctx, v.Peer) {
 			c.cfg.Network.Disconnect(v.Peer, p2p.CodeShutdown)
+			return
+		}
+		if v.Kind == p2p.Stalled { // not reading is back-pressure, but the connection may be dead
+			c.cfg.Network.Disconnect(v.Peer, p2p.CodeShutdown)
+			c.alerts.emit(ctx, PeerEvent{Kind: Violated, Peer: v.Peer, Err: v})
 			return
 		}
 		greeting := []string{handshake.Protocol().Name, origin.Protocol().Name, memberProtocol().Name, validatorProtocol().Name}
