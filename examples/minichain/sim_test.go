@@ -34,7 +34,7 @@ func rivals(ctx context.Context, s *registry.Scope) error {
 	net, replicas := simnet.New(simnet.Config{Latency: 20 * time.Millisecond}), make([]replica, len(keys))
 	for i, key := range keys {
 		name := fmt.Sprintf("node%d", i)
-		network, err := net.Join(ctx, p2p.PeerID(name), simnet.NodeConfig{})
+		network, err := net.Join(ctx, p2p.PeerID(name), simnet.NodeConfig{Protocols: node.Protocols(nil), StreamsPeerMax: 32})
 		if err != nil {
 			return err
 		}
