@@ -2,6 +2,7 @@ package transports_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -45,6 +46,12 @@ func (p pair) invite(ctx context.Context) error {
 	return err
 }
 
+// readmit is an attempt of mesh.Run whose cancellation has not arrived yet.
+func (p pair) readmit(ctx context.Context) error {
+	rejoin.Of[p2p.PeerID](p.a).Readmit(ctx, p.b.Self())
+	return nil
+}
+
 func TestDisconnectLastsUntilConnect(t *testing.T) {
 	team := new(team)
 	sharedQUIC.play(t, team.script(func(ctx context.Context, p pair) error {
@@ -55,7 +62,7 @@ func TestDisconnectLastsUntilConnect(t *testing.T) {
 func TestDisconnectAfterADropLasts(t *testing.T) {
 	team := new(team)
 	sharedQUIC.play(t, team.script(func(ctx context.Context, p pair) error {
-		return inTurn(ctx, team.works, team.violate, p.dismiss, p.staysOut)
+		return inTurn(ctx, team.works, team.violate, p.dismiss, p.staysOut, p.readmit, p.staysOut)
 	}))
 }
 
@@ -97,9 +104,25 @@ func TestSilentPeerStaysOutAndIsForgottenWithItsConnection(t *testing.T) {
 
 func TestBanLastsAndEnds(t *testing.T) {
 	team := &team{scores: peers.NewLedger(peers.Config{})}
-	sharedQUIC.play(t, team.script(func(ctx context.Context, p pair) error {
-		return inTurn(ctx, team.works, team.violate, p.staysOut, sleep(time.Minute), team.works)
-	}))
+	var attempts atomic.Int32 // staysOut can miss a peer that is listed and dropped again at once
+	s := team.script(func(ctx context.Context, p pair) error {
+		if err := inTurn(ctx, team.works, team.violate); err != nil {
+			return err
+		}
+		attempts.Store(0)
+		if err := p.staysOut(ctx); err != nil {
+			return err
+		}
+		if attempts.Load() > 0 {
+			return errors.New("the network was asked to take a banned peer back")
+		}
+		return inTurn(ctx, sleep(time.Minute), team.works)
+	})
+	s.refuse = func() bool {
+		attempts.Add(1)
+		return false
+	}
+	sharedQUIC.play(t, s)
 }
 
 func TestRefusalLastsAndEnds(t *testing.T) {
