@@ -78,7 +78,7 @@ func checkProtocol(p string) error {
 type Transport string
 
 // The transports of NewHost. TCP is secured by TLS or Noise and multiplexed by yamux; QUIC brings its own.
-// Over QUIC two streams that are not read can block their whole connection, so use TCP if receivers may pause.
+// Two sessions that are not read can freeze a whole QUIC connection: see docs/networking.md.
 const (
 	TCP  Transport = "tcp"
 	QUIC Transport = "quic"
