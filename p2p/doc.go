@@ -31,7 +31,7 @@
 //     that each session draws once.
 //   - Rules of the table (table.Rule) hold for both sides: a message of the peer's that breaks one is a violation of kind Invalid, one
 //     of ours is an error of Send.
-//   - A peer that does not read what it asked for is given 30 s (to 37.5 s) for each write.
+//   - A peer that does not read what it asked for is given 30 s (to 37.5 s) for each write. A transport frees its window in large steps, so a slow reader can miss that.
 //   - A limit that passes is a violation only of a peer that is there: a transport that can tell ([Prober]) is asked first, which may take
 //     a few seconds more, and the message gets a last 100 ms. A peer that was killed, or is cut off, is [ErrGone], in whatever state and however
 //     far inside a frame; what it had sent while our side slept still counts.
@@ -42,12 +42,17 @@
 //
 // A message that the table pipelines can be sent ahead, before those before it are answered: [Session.Ahead], while there is [Session.Room]. That is
 // what makes a stream of small answers as fast as the link instead of one round trip each. The other side needs nothing for it: it reads the next
-// message when it has answered, and what it sends is written together.
+// message when it has answered. While further messages are buffered, what either side sends is written together, at the latest by the first Recv after 100 ms.
+//
+// A session does not read while it writes, so large requests and large answers could fill the stream in both directions. There is therefore no Room once the
+// requests behind the oldest unanswered one would exceed 128 KiB, unless the table proves that all answers fit into 128 KiB: each is one message, and its
+// state's BytesMax is small. Room expects the next request to be no larger than the earlier ones. One that turns out too large stays in the session until
+// Recv has made room. Flush, Wait and Close write it at once, and can then block until the peer is reported as [Stalled]. A [Stream] must take 128 KiB unread.
 //
 // # Sources of messages
 //
 // A [Source] is a session whose received messages are a prop.Source: one wait can then be for messages of several peers, for time and for any
-// other Var. A task reads while the peer has agency, a stated number of messages ahead and no further.
+// other Var. A task reads while the peer has agency, a stated number of messages ahead and no further. Each message that it sends is written at once.
 //
 // # Concurrency
 //

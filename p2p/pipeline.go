@@ -10,6 +10,7 @@ type pipeline struct {
 	message *step
 	count   int  // sent, and not wholly answered
 	full    bool // High were under way, and more than Low still are
+	behind  backlog
 }
 
 // Ahead sends m, which the table pipelines, without waiting for the answers to those before. Until all are answered the session receives: Recv gives the
@@ -31,7 +32,8 @@ func (s *Session) Ahead(m table.Message) error {
 	case s.sent.count == spec.Pipeline.High:
 		return s.misuse("Ahead of %T: %d are under way already", m, s.sent.count)
 	}
-	if err := s.say(from, spec, m); err != nil {
+	size, err := s.say(from, spec, m)
+	if err != nil {
 		return err
 	}
 	if s.sent.count == 0 {
@@ -39,11 +41,13 @@ func (s *Session) Ahead(m table.Message) error {
 	}
 	s.sent.count++
 	s.sent.full = s.sent.full || s.sent.count == spec.Pipeline.High
-	return nil
+	s.sent.enter(size)
+	return s.writeFull()
 }
 
 // Room says whether to send another message ahead now: up to the High mark, and from there not before only Low are under way, so that they travel in batches.
-func (s *Session) Room() bool { return !s.sent.full }
+// There is also no room while another request could leave both sides waiting in a write: see Pipelines in the package comment.
+func (s *Session) Room() bool { return !s.sent.full && s.sent.takesAnother() }
 
 // Outstanding is how many messages were sent ahead and are not wholly answered.
 func (s *Session) Outstanding() int { return s.sent.count }
@@ -54,6 +58,7 @@ func (p *pipeline) answered(at *place) *place {
 		return at
 	}
 	p.count--
+	p.leave()
 	p.full = p.full && p.count > p.message.Pipeline.Low
 	if p.count > 0 {
 		return p.message.to

@@ -30,6 +30,11 @@ func (s *Session) recv(lent bool) (table.Message, error) {
 	if s.at.Agency == s.role || s.at.Agency == table.Nobody {
 		return nil, s.misuse("Recv by the %s, agency is with %s", s.role, s.at.Agency)
 	}
+	if s.in.len() > 0 && s.writable() > 0 { // read may not be reached, so nothing else would write
+		if err := s.writeOverdue(); err != nil {
+			return nil, err
+		}
+	}
 	spec, body, end, err := s.next()
 	if err != nil {
 		return nil, err
@@ -133,8 +138,8 @@ func (s *Session) admit(h table.Head) (*step, error) {
 // read waits until need bytes are buffered.
 func (s *Session) read(need int) error {
 	for s.in.len() < need {
-		if len(s.out) > 0 {
-			if err := s.flush(); err != nil {
+		if s.writable() > 0 {
+			if err := s.write(s.writable()); err != nil {
 				return err
 			}
 		}
@@ -143,6 +148,7 @@ func (s *Session) read(need int) error {
 		}
 		n, err := s.conn.Stream.Read(s.in.room(need))
 		s.in.filled(n)
+		s.beginBatch()
 		if err != nil && s.in.len() < need {
 			if err = s.readFailed(err); err != nil {
 				return err

@@ -30,36 +30,39 @@ func (s *Session) Send(m table.Message) error {
 	if spec == nil {
 		return s.misuse("Send of %T, tag %d, which the state forbids", m, m.Tag())
 	}
-	if err := s.say(s.at, spec, m); err != nil {
+	if _, err := s.say(s.at, spec, m); err != nil {
+		return err
+	}
+	if err := s.writeFull(); err != nil {
 		return err
 	}
 	s.at = spec.to
 	return nil
 }
 
-// say appends a message of a place in which we have agency.
-func (s *Session) say(from *place, spec *step, m table.Message) error {
+// say appends a message of a place in which we have agency. It returns how many bytes that has added.
+func (s *Session) say(from *place, spec *step, m table.Message) (int, error) {
 	if s.in.len() > 0 {
 		if err := s.quiet(); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	if len(spec.Rules) > 0 {
 		if err := s.proto.Apply(s.values, spec.MessageSpec, m); err != nil {
-			return s.misuse("Send of %T: %w", m, err)
+			return 0, s.misuse("Send of %T: %w", m, err)
 		}
 	}
 	start := len(s.out)
 	b, size, err := s.encode(m)
 	switch {
 	case err != nil:
-		return s.misuse("encoding %T: %w", m, err)
+		return 0, s.misuse("encoding %T: %w", m, err)
 	case size > from.BytesMax:
-		return s.misuse("Send of %T: a frame of %d bytes, at most %d", m, size, from.BytesMax)
+		return 0, s.misuse("Send of %T: a frame of %d bytes, at most %d", m, size, from.BytesMax)
 	}
 	if s.conn.Tap != nil {
 		if err := s.tap(spec, from, size, true); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	if len(s.out) == start {
@@ -68,10 +71,18 @@ func (s *Session) say(from *place, spec *step, m table.Message) error {
 		s.out = append(s.out, b[start:]...)
 	}
 	s.steps++
-	if len(s.out) < outBytes {
+	return len(b) - start, nil
+}
+
+// writable returns how many of the buffered bytes may be written without a call of Flush.
+func (s *Session) writable() int { return len(s.out) - s.sent.behind.withheld }
+
+// writeFull writes the buffered bytes that fill whole writes.
+func (s *Session) writeFull() error {
+	if s.writable() < outBytes {
 		return nil
 	}
-	return s.write(len(s.out) / outBytes * outBytes)
+	return s.write(s.writable() / outBytes * outBytes)
 }
 
 // quiet checks that the peer has not spoken while we have agency, as far as its bytes have been read, unless by what it may send ahead.
@@ -96,7 +107,10 @@ func (s *Session) Flush() error {
 	return s.flush()
 }
 
-func (s *Session) flush() error { return s.write(len(s.out)) }
+func (s *Session) flush() error {
+	s.sent.behind.withheld = 0
+	return s.write(len(s.out))
+}
 
 // write writes the first size bytes of what was sent.
 func (s *Session) write(size int) error {

@@ -50,6 +50,7 @@ type Session struct {
 	at     *place        // the present state
 	before table.StateID // where the last message was received: what Invalid blames
 	sent   pipeline
+	batch  batch
 	err    error    // final
 	steps  uint64   // messages sent and received
 	values []uint64 // of the table's Values, in its order
@@ -92,6 +93,7 @@ func NewSession(ctx context.Context, proto *table.Protocol, role table.Agency, c
 	clock := env.ClockOf(ctx)
 	s.reads = deadline{clock: clock, tick: tick(proto, role), set: c.Stream.SetReadDeadline}
 	s.writes = deadline{clock: clock, tick: writeTimeout / limitSlack, set: c.Stream.SetWriteDeadline}
+	s.batch.limit = batchLimit(proto, role)
 	s.cancelled = func() error { return cancellation(ctx) }
 	s.report = func(v *Violation) {
 		if c.Report != nil {
