@@ -80,6 +80,8 @@ func (src *Source) run(ctx context.Context) error {
 			settle(func(tx *stm.Tx) { src.finish(tx, err) })
 			return nil
 		}
+		// Recv alone would keep an answer while further requests are buffered, and the caller cannot flush.
+		_ = src.s.Flush() // Recv returns its error
 		m, err := src.s.Recv()
 		settle(func(tx *stm.Tx) {
 			if err != nil {
@@ -135,8 +137,9 @@ func (src *Source) Take(tx *stm.Tx) (table.Message, error) {
 // Props is the contract of a source.
 func (src *Source) Props() prop.Props { return src.in.Props() }
 
-// Send is Session.Send. If that gives agency to the peer, what was sent is written by the task, which then reads. To send while the peer has agency, or
-// before all that came was taken, is an error that ends nothing.
+// Send is Session.Send, but no message stays in the buffer. If m gives agency to the peer, the task writes it and then reads. Otherwise Send writes it,
+// so a stream of small messages is much cheaper on a plain Session. To send while the peer has agency, or before all that came was taken, is an error
+// that ends nothing.
 func (src *Source) Send(ctx context.Context, m table.Message) error {
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
 		switch end := src.end.Get(tx); {
@@ -151,6 +154,9 @@ func (src *Source) Send(ctx context.Context, m table.Message) error {
 		return err
 	}
 	err = src.s.Send(m)
+	if err == nil && src.s.owner() != theirs { // the caller has no other way to flush before it waits
+		err = src.s.Flush()
+	}
 	return errors.Join(err, stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error {
 		switch {
 		case err != nil:
