@@ -2,8 +2,10 @@ package table
 
 import (
 	"fmt"
+	"reflect"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/p2p/internal/dropped"
 )
 
 // Empty is embedded by a message without fields: its body is no bytes at all.
@@ -27,10 +29,19 @@ type generated interface {
 }
 
 // AppendBody appends the canonical CBOR of v: what AppendTo of most messages does. It uses the code that protogen has generated for v's type, or
-// reflection if there is none; the bytes are the same.
+// reflection if there is none; the bytes are the same, unless v holds a cbor.Item that lacks MarshalCBOR.
+//
+// It returns chain.ErrEncoding with the field's name if a field is set and would not arrive: one beside an embedded type that brings the encoding,
+// one that another field shadows, or one that only an item's AppendCBOR would send, where reflection is used.
 func AppendBody(b []byte, v any) ([]byte, error) {
 	if g, ok := v.(generated); ok {
+		if err := dropped.CheckGenerated(reflect.ValueOf(v)); err != nil {
+			return b, fmt.Errorf("%w: %w", chain.ErrEncoding, err)
+		}
 		return g.AppendCBOR(b)
+	}
+	if err := dropped.CheckReflected(reflect.ValueOf(v)); err != nil {
+		return b, fmt.Errorf("%w: %w", chain.ErrEncoding, err)
 	}
 	body, err := chain.Marshal(v)
 	if err != nil {

@@ -1,6 +1,7 @@
 package gen
 
 import (
+	"cmp"
 	"encoding"
 	"fmt"
 	"reflect"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/p2p/internal/dropped"
 )
 
 // codecs writes the encoding of the messages by package cbor, which table.AppendBody and table.ParseBody then use instead of reflection, and the methods that
@@ -55,6 +57,7 @@ type codec struct {
 	more     bool // something else lies in memory of its own
 
 	within []reflect.Type // the structs that are being written
+	lost   error          // about the first field that the code would leave out
 }
 
 // both writes a line for each side. % stands for the Go expression e.
@@ -71,6 +74,7 @@ func (c *codec) structure(e string, t reflect.Type) bool {
 	}
 	c.within = append(c.within, t)
 	defer func() { c.within = c.within[:len(c.within)-1] }()
+	c.lost = cmp.Or(c.lost, checkEmbedded(t))
 	fields, array := flat(t)
 	c.both(fmt.Sprint(len(fields)), "b = cbor.AppendArray(b, %)", "r.Array(%)")
 	for _, f := range fields {
@@ -89,7 +93,7 @@ func flat(t reflect.Type) (fields []reflect.StructField, array bool) {
 		switch {
 		case strings.Contains(options, "toarray"):
 			array = true
-		case name == "" && f.Anonymous && f.Type.Kind() == reflect.Struct && !isItem(f.Type):
+		case isFlattened(f):
 			inner, isArray := flat(f.Type)
 			for _, in := range inner {
 				in.Name = f.Name + "." + in.Name
@@ -121,6 +125,7 @@ func (c *codec) value(e string, t reflect.Type) bool {
 		return c.pointer(e, t.Elem())
 	case isItem(t):
 		c.fails = true
+		c.lost = cmp.Or(c.lost, dropped.CheckType(t))
 		return c.both(e, "if b, err = %.AppendCBOR(b); err != nil {\nreturn b, err\n}", "%.ReadCBOR(&r)")
 	case isOdd(t):
 		return false

@@ -20,7 +20,8 @@
 //
 // # Errors
 //
-// [Files] names what in the table is at fault: what Validate refuses, and what Go cannot say. [Check] gives [ErrOutdated], with the file and its first line
+// [Files] names what in the table is at fault: what Validate refuses, what Go cannot say, and a field that the code would leave out, such as one beside an embedded chain.Point.
+// table.AppendBody refuses the same for a message that stays with reflection. [Check] gives [ErrOutdated], with the file and its first line
 // that differs: run go generate.
 //
 // A generated encoder returns chain.ErrEncoding for a string that is not UTF-8 or a list of more than
@@ -29,7 +30,7 @@
 // # Limits
 //
 // States and messages must be named like exported Go identifiers, a message's type a pointer to a named struct. A field that is not exported is never
-// sent, so it must say that it is meant: `cbor:"-"`. The grammar describes what
+// sent, so it must say that it is meant: `cbor:"-"`. Generated code ignores json tags. The folder must be named like the package. The grammar describes what
 // package chain's CBOR makes of a struct; what else encodes itself is shown as any.
 //
 // # Sources

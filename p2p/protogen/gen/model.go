@@ -62,6 +62,9 @@ func (m *model) checkNames() error {
 			return fmt.Errorf("message %s: field %s would not be sent, since AppendTo is that of an embedded field: give that field a name", spec.Name, f)
 		}
 		if m.local(t.Elem()) {
+			if err := checkCodec(spec); err != nil {
+				return fmt.Errorf("message %s: %w", spec.Name, err)
+			}
 			if err := take(t.Elem().Name(), "message "+spec.Name); err != nil {
 				return err
 			}
