@@ -22,7 +22,9 @@ type Config struct {
 	Has  func(tx *stm.Tx, id chain.Hash) bool                                // a body that need not be fetched, or not any more
 	Take func(tx *stm.Tx, from p2p.PeerID, id chain.Hash, body []byte) error // takes one, which Has then knows. It may wait; an error ends the session
 
-	HedgeAfter time.Duration // after this others may be asked for what a peer still owes, default 200 ms
+	// HedgeAfter is how long a peer has for a body before others may be asked too. The default is 200 ms. It must
+	// exceed a body's time on the slowest link, or the copies starve each other.
+	HedgeAfter time.Duration
 }
 
 // Client is the fetching side of a node, shared by its sessions.
