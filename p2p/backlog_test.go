@@ -152,7 +152,7 @@ func TestPipelineDoesNotDeadlock(t *testing.T) {
 	}
 	for name, w := range map[string]workload{
 		"large both ways":            {asks: times(400, 2<<10), answer: 4 << 10, askMax: 8 << 10, answerMax: 8 << 10},
-		"each request is flushed":    {asks: times(80, 2<<10), answer: 256 << 10, askMax: 8 << 10, answerMax: 1 << 20, flush: true},
+		"each request is flushed":    {asks: times(10, 60<<10), answer: 256 << 10, askMax: 64 << 10, answerMax: 1 << 20, flush: true},
 		"answers of many parts":      {asks: times(100, 8<<10), answer: 200, parts: 100, askMax: 16 << 10, answerMax: 256},
 		"a large one after small":    {asks: []int{8, 8, 512 << 10, 8, 512 << 10}, answer: 256 << 10, askMax: 1 << 20, answerMax: 1 << 20},
 		"requests of differing size": {asks: mixed, answer: 96 << 10, askMax: 1 << 20, answerMax: 1 << 20},
@@ -167,7 +167,7 @@ func TestPipelineWritesInTime(t *testing.T) {
 	for name, w := range map[string]workload{
 		"many answers":  {asks: times(400, 8), serving: 200 * time.Millisecond},
 		"slow answers":  {asks: times(2, 8), serving: 7 * time.Second},
-		"a short limit": {asks: times(200, 8), serving: time.Millisecond, limit: 70 * time.Millisecond},
+		"a short limit": {asks: times(200, 8), serving: 5 * time.Millisecond, limit: 70 * time.Millisecond},
 		"many requests": {asks: times(600, 8), taking: 200 * time.Millisecond},
 	} {
 		w.answer, w.askMax, w.answerMax = 8, 64, 64
