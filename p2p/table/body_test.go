@@ -1,6 +1,7 @@
 package table_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -53,8 +54,16 @@ type (
 		ID string
 	}
 	ring struct {
-		record
+		extended    // it shadows a field, so the values are examined
 		Left, Right *ring
+	}
+	seenPoint struct {
+		chain.Point
+		Seen bool `json:"-"`
+	}
+	row struct {
+		record
+		At seenPoint
 	}
 )
 
@@ -85,6 +94,11 @@ func TestAppendBodyKeepsBytesOfWhatArrives(t *testing.T) {
 		&wallet{Coins: []coin{{Denom: "atom", cached: "not sent by the item either"}}, Labels: map[string]*coin{"a": nil}},
 		&extended{record: record{Size: 5}, ID: "outer"},
 		&payment{Point: chain.Point{Slot: 5}},
+		&seenPoint{Seen: true},
+		&struct {
+			At    seenPoint
+			Coins []coin
+		}{At: seenPoint{Seen: true}},
 		(*wallet)(nil),
 		nil,
 	} {
@@ -94,4 +108,18 @@ func TestAppendBodyKeepsBytesOfWhatArrives(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, body)
 	}
+}
+
+// Examining each element would cost ten times as much as encoding it.
+func TestAppendBodyJudgesHarmlessListByItsType(t *testing.T) {
+	rows := slices.Repeat([]row{{record: record{ID: 1, Size: 2}}}, 1000)
+	plain := testing.AllocsPerRun(2, func() {
+		_, err := chain.Marshal(&rows)
+		require.NoError(t, err)
+	})
+	checked := testing.AllocsPerRun(2, func() {
+		_, err := table.AppendBody(nil, &rows)
+		require.NoError(t, err)
+	})
+	require.Less(t, checked-plain, float64(len(rows)))
 }

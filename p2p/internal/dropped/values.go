@@ -56,7 +56,7 @@ func CheckGenerated(v reflect.Value) error {
 	if !v.IsValid() {
 		return nil
 	}
-	return walk{}.beside(v, AppendCBOR).in(v.Type())
+	return walk{generated: true}.beside(v, AppendCBOR).in(v.Type())
 }
 
 // CheckReflected returns an error if chain.Marshal would leave out a part of v.
@@ -75,9 +75,11 @@ func mayLose(t reflect.Type, seen map[reflect.Type]bool) bool {
 	}
 	seen[t] = true
 	if method := marshaller(t); method != nil {
-		return len(Beside(t, method)) > 0
+		return slices.ContainsFunc(Beside(t, method), func(f reflect.StructField) bool {
+			return walk{}.expects(f) || declares(t, AppendCBOR)
+		})
 	}
-	if embeds(t) || isItem(t) {
+	if isItem(t) {
 		return true
 	}
 	switch t.Kind() {
@@ -86,10 +88,25 @@ func mayLose(t reflect.Type, seen map[reflect.Type]bool) bool {
 	case reflect.Map:
 		return mayLose(t.Key(), seen) || mayLose(t.Elem(), seen)
 	case reflect.Struct:
-		for f := range t.Fields() {
-			if f.IsExported() && mayLose(f.Type, seen) {
-				return true
-			}
+		return mayLoseField(t, t, nil, seen)
+	}
+	return false
+}
+
+// mayLoseField is mayLose for the struct t, which outer embeds along path.
+func mayLoseField(t, outer reflect.Type, path []int, seen map[reflect.Type]bool) bool {
+	for i := range t.NumField() {
+		f := roundtrip.FieldOf(t, i)
+		f.Index = append(slices.Clip(path), i)
+		var may bool
+		switch f.Role {
+		case roundtrip.Flattened: // a pointer may lead back to t, so it is left to the walk
+			may = f.Type.Kind() == reflect.Pointer || isItem(f.Type) || mayLoseField(f.Type, outer, f.Index, seen)
+		case roundtrip.Encoded:
+			may = len(path) > 0 && isHidden(f, outer, nil) || mayLose(f.Type, seen)
+		}
+		if may {
+			return true
 		}
 	}
 	return false
@@ -97,8 +114,15 @@ func mayLose(t reflect.Type, seen map[reflect.Type]bool) bool {
 
 // walk follows the encoder of package chain through a value, and returns the first loss.
 type walk struct {
-	depth  int
-	inItem bool // every field counts, since the item's own encoding may carry it
+	depth     int
+	inItem    bool // every field counts, since the item's own encoding may carry it
+	generated bool // the code is protogen's, which ignores json tags
+}
+
+// expects reports whether the author of a struct would expect this encoder to send the field.
+func (w walk) expects(f reflect.StructField) bool {
+	excluded := f.Tag.Get("cbor") == "" && f.Tag.Get("json") == "-"
+	return Carries(f) && (w.generated || !excluded)
 }
 
 func (w walk) value(v reflect.Value) *loss {
@@ -184,7 +208,7 @@ func (w walk) beside(v reflect.Value, method Method) *loss {
 		if w.inItem {
 			return &loss{"." + f.Name, causeItem}
 		}
-		if Carries(f) {
+		if w.expects(f) {
 			return &loss{"." + f.Name, causePromoted}
 		}
 	}
