@@ -59,6 +59,13 @@ func byHand(m table.Message) bool {
 	if err != nil {
 		return false
 	}
+	// Our own code may differ from reflection, which does not call the AppendCBOR of an item.
+	if code, ok := m.(interface{ AppendCBOR([]byte) ([]byte, error) }); ok && ours(reflect.TypeOf(m).Elem(), "AppendCBOR") {
+		generated, err := code.AppendCBOR(nil)
+		if err == nil && bytes.Equal(body, generated) {
+			return false
+		}
+	}
 	plain, err := chain.Marshal(m)
 	return err != nil || !bytes.Equal(body, plain)
 }

@@ -115,7 +115,7 @@ func TestDrawnTypesAreCurrent(t *testing.T) {
 }
 
 // A message arrives as it was sent, or the generator or its sending refuses it with a field's name.
-// Sending refuses only a value that would not have arrived.
+// Sending refuses only a value that would not have arrived. The generated code passes gen.Check.
 func TestMessageArrivesOrIsRefused(t *testing.T) {
 	namesField := regexp.MustCompile(`field (\S+\.)?([FSs]\d+|Same|units|Point|Coin|Rate|fee|First)(\.Slot|\.Hash|\.Denom|\.Percent|\.Paid)? of `)
 	cfg, seen := gen.Config{Package: "drawn"}, map[string]int{}
@@ -133,7 +133,7 @@ func TestMessageArrivesOrIsRefused(t *testing.T) {
 	files, err := gen.Files(accepted, cfg)
 	require.NoError(t, err)
 	code := string(files[0].Data)
-	for line := range strings.Lines(sendDrawn(t, accepted, code)) {
+	for line := range strings.Lines(sendDrawn(t, accepted, files)) {
 		name, outcome, _ := strings.Cut(strings.TrimSpace(line), " ")
 		switch {
 		case strings.HasPrefix(outcome, "refused: ") && namesField.MatchString(outcome):
@@ -151,18 +151,20 @@ func TestMessageArrivesOrIsRefused(t *testing.T) {
 }
 
 // sendDrawn compiles package drawn with its generated code, and returns the output of its command check.
-func sendDrawn(t *testing.T, p *table.Protocol, code string) string {
+func sendDrawn(t *testing.T, p *table.Protocol, files []gen.File) string {
 	dir := t.TempDir()
 	codeFile, overlayFile := filepath.Join(dir, gen.CodeFile), filepath.Join(dir, "overlay.json")
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {"testdata/drawn/" + gen.CodeFile: codeFile}})
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(codeFile, []byte(code), 0o600))
+	require.NoError(t, gen.Write(dir, files))
 	require.NoError(t, os.WriteFile(overlayFile, overlay, 0o600))
 	args := []string{"run", "-overlay", overlayFile, "./testdata/drawn/check"}
 	for _, spec := range p.Messages {
 		args = append(args, spec.Name)
 	}
-	out, err := exec.Command("go", args...).CombinedOutput()
+	cmd := exec.Command("go", args...)
+	cmd.Env = append(os.Environ(), "GENERATED="+dir)
+	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return string(out)
 }

@@ -1,4 +1,5 @@
 // Command check sends random values of the messages that its arguments name, and prints what became of each.
+// It fails if the generator, which now sees the compiled code, makes other code than that in the folder $GENERATED.
 package main
 
 import (
@@ -9,16 +10,23 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/p2p/protogen/gen"
 	"github.com/synodkit/synod/p2p/protogen/gen/testdata/drawn"
 	"github.com/synodkit/synod/p2p/table"
 )
 
 func main() {
 	random := rand.New(rand.NewPCG(1, 1))
-	for _, spec := range drawn.Protocol().Messages {
-		if !slices.Contains(os.Args[1:], spec.Name) {
-			continue
-		}
+	p := drawn.Protocol()
+	p.Messages = slices.DeleteFunc(p.Messages, func(spec table.MessageSpec) bool { return !slices.Contains(os.Args[1:], spec.Name) })
+	files, err := gen.Files(p, gen.Config{Package: "drawn"})
+	if err == nil {
+		err = gen.Check(os.Getenv("GENERATED"), files[:1]) // the page differs for a message without code that embeds First
+	}
+	if err != nil {
+		panic(err)
+	}
+	for _, spec := range p.Messages {
 		for range 20 {
 			sent := spec.New()
 			fill(random, reflect.ValueOf(sent).Elem())
