@@ -81,6 +81,10 @@ type Config[S, X any] struct {
 	// Block reads a block of the selection, or one that was rolled back and may be gone.
 	Block func(ctx context.Context, p chain.Point) (chain.Block, error)
 
+	// BlockAt, if set, returns the selection's block with a number. The pool then reads the blocks that
+	// it has skipped when the selection moves by more than its fragment. It is not used with an Index.
+	BlockAt func(ctx context.Context, n chain.BlockNo) (chain.Block, error)
+
 	Store store.Store // of the journal, below "mempool/", where nobody else may write
 
 	// K blocks deep nothing is rolled back any more: a local transaction leaves the journal. It is at most the length that Selection's fragment

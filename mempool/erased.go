@@ -106,7 +106,7 @@ func openErased(ctx context.Context, s *registry.Scope, cfg Config[any, any]) (e
 func eraseConfig[S, X any](c Config[S, X]) Config[any, any] {
 	e := Config[any, any]{
 		Block: c.Block, Store: c.Store, K: c.K, Limits: c.Limits, Tracer: c.Tracer, Final: c.Final,
-		Index: c.Index, DropMalformed: c.DropMalformed,
+		BlockAt: c.BlockAt, Index: c.Index, DropMalformed: c.DropMalformed,
 	}
 	if c.Ledger != nil {
 		e.Ledger = eraseLedger(c.Ledger)
