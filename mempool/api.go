@@ -15,7 +15,7 @@ import (
 type Pool[S, X any] struct{ pool erasedPool }
 
 // Open replays the journal, brings its transactions and the pool onto the selected chain, and starts two tasks in s: one follows the selection, one
-// writes the journal. A transaction of the journal is pending or queued afterwards, or on the chain, or refused by the ledger.
+// writes the journal. A transaction of the journal is pending or queued afterwards, or on the chain, or refused by the ledger, or in doubt ([ErrUnsure]).
 //
 // Errors: a field of cfg; a *CorruptError naming an entry of the journal; the store's or Config.Block's; that of ctx.
 func Open[S, X any](ctx context.Context, s *registry.Scope, cfg Config[S, X]) (*Pool[S, X], error) {
@@ -29,7 +29,8 @@ func Open[S, X any](ctx context.Context, s *registry.Scope, cfg Config[S, X]) (*
 // Submit takes a transaction of a local client. Without an error it is in the pool or on the chain, and durable in the journal: from then on a crash
 // does not lose it. Submitting it again, whoever did so first, does nothing more than wait for that.
 //
-// Errors: a *MalformedError or *RefusedError; ErrFull; then nothing has changed. ErrClosed and that of ctx leave it open.
+// Errors: a *MalformedError or *RefusedError; ErrFull; then nothing has changed. ErrUnsure, ErrClosed and that of ctx leave it open.
+// Without Config.Index, the ledger also refuses a transaction that has run if the pool has forgotten it, or has never seen it.
 func (p *Pool[S, X]) Submit(ctx context.Context, raw []byte) (chain.Hash, error) {
 	return p.pool.Submit(ctx, raw)
 }

@@ -114,10 +114,10 @@ func (t *syncer[S, X]) record(tx *stm.Tx, m *move[S, X], q *pass[S, X], out *out
 			continue
 		}
 		at := m.event.To
-		if k := t.kept.all[r.item.id]; k != nil && k.aside && m.event.Removed == 0 && !m.blind {
-			at = k.at // since then
+		if t.kept.aside[r.item.id] != nil && m.event.Removed == 0 && !m.blind {
+			at = t.p.index.find(tx, r.item.id).at() // since then
 		}
-		out.refused = append(out.refused, t.put(tx, record[X]{id: r.item.id, stage: Refused, end: &verdict{at, r.err}}))
+		out.refused = append(out.refused, t.put(tx, t.refusedRecord(tx, r.item.id, &verdict{at, r.err})))
 	}
 	for _, b := range m.bids {
 		if !decided[b] {

@@ -32,7 +32,7 @@ type Ledger[S, X any] interface {
 type Limits struct {
 	CountMax   int // pending transactions; default 32768
 	BytesMax   int // bytes of pending transactions, and of those in the journal; default 32 MiB
-	TxBytesMax int // bytes of one; default 64 KiB
+	TxBytesMax int // bytes of one, at most what Snapshot.Fit is given; default 64 KiB
 	LocalMax   int // transactions in the journal, at most CountMax, which is the default
 	HistoryMax int // transactions remembered as included or refused; default 16384
 	CostMax    int // the sum of what a [Describer] says that checking them costs; default 2^30. Lanes have half of it
@@ -82,7 +82,8 @@ type Config[S, X any] struct {
 	Block func(ctx context.Context, p chain.Point) (chain.Block, error)
 
 	// BlockAt, if set, returns the selection's block with a number. The pool then reads the blocks that
-	// it has skipped when the selection moves by more than its fragment. It is not used with an Index.
+	// it has skipped when the selection moves by more than its fragment, or while it was closed.
+	// Otherwise a transaction that may have run there gets ErrUnsure. It is not used with an Index.
 	BlockAt func(ctx context.Context, n chain.BlockNo) (chain.Block, error)
 
 	Store store.Store // of the journal, below "mempool/", where nobody else may write

@@ -46,7 +46,7 @@
 //
 // What Submit has accepted, no crash loses. Its entry stays until the transaction is K blocks deep on the chain, because a crash forgets blocks
 // that were rolled back. A local transaction that the ledger refuses on a new tip is kept aside, its [Status] says why, and is tried again at
-// each tip; after K blocks it is given up. [Open] tries all entries, in order, unless they are on the chain.
+// each tip; K blocks after that refusal it is given up, whatever was rolled back meanwhile. [Open] tries all entries, in order, unless they are on the chain.
 //
 // With Config.Final an entry ends as soon as its transaction is in a block, as do the entries that it replaced.
 // Only its [Status] remains. A queued local transaction stays in the journal for as long as it waits.
@@ -55,7 +55,8 @@
 //
 // All methods of [Pool] are safe for concurrent use. Methods with a transaction are queries, to be composed with those of others; those with a
 // context are commands. The tasks end with their scope, or with the first failure of the store or of a block that cannot be read though it has
-// been on the selection for 5 seconds, which then ends the scope; commands fail with [ErrClosed] from then on. Ledger must not depend on
+// been on the selection for 5 seconds, which then ends the scope; commands fail with [ErrClosed] from then on. If new tips come
+// faster than that, the pool stays where it is until the block has left the fragment, and traces the error at each. Ledger must not depend on
 // anything but its arguments, and begin no transaction of package stm.
 //
 // Two transactions submitted one after the other keep that order. Two submitted at once have none.
@@ -74,7 +75,7 @@
 //   - RemoteMax, RemoteBytesMax: ErrFull to a lane, and before that to one that holds more than its share;
 //   - CountMax, BytesMax: ErrFull. When transactions that return find no room, the least valuable remote ones give way, of one value the
 //     newest, and what depends on them; never a local one, since there is room for all of the journal;
-//   - TxBytesMax: MalformedError;
+//   - TxBytesMax: MalformedError, and a larger one of a block that is rolled back returns only if it is in the journal;
 //   - LocalMax, and BytesMax once more for the journal: Submit gives ErrFull, until entries are K blocks deep;
 //   - CostMax: as the limits in count and bytes;
 //   - AgeMax: refused with [ErrExpired], a local one too, whose journal entry ends K blocks later;
@@ -85,9 +86,10 @@
 //
 // In memory, beside the bytes of the transactions and what Parse makes of them: 512 bytes for one that is pending or in the journal, 256 for one in the history.
 //
-// A move holds the transactions of its blocks in memory, at most those of the selection's fragment. If the selection moves by more than its
-// fragment at once, what was on the chain before is not known any more: the history is forgotten, and local transactions of that time are
-// tried again; the ledger refuses those that are on the chain.
+// A move holds the transactions of its blocks in memory. If the selection moves by more than its fragment at once, the pool reads the blocks
+// between through Config.BlockAt, up to 16,384 blocks and 64 MiB. The journal stores no heights, so if it has entries, Open reads as far towards
+// the genesis. Where blocks remain unread, the history is forgotten, and all transactions are tried again. The ledger refuses those that are on
+// the chain, so any that is refused then is [Unknown], with [ErrUnsure] and without an event. A pool with an [Index] asks that instead.
 //
 // Without Config.Final, entries of the journal stay for K blocks, so a node accepts at most LocalMax local transactions in the time of K blocks.
 //

@@ -25,6 +25,10 @@ var (
 	ErrReplaced    = errors.New("mempool: replaced")                    // in a *RefusedError
 )
 
+// ErrUnsure takes the place of a refusal, in [Status] and from Submit, if the transaction may have run in a
+// block that the pool has not read. Do not pay again, but look at the ledger's state. See Config.BlockAt.
+var ErrUnsure = errors.New("mempool: the transaction may have run in a block that the pool has missed")
+
 // errOutbid is a reason for a RefusedError.
 var errOutbid = errors.New("there is no room, and it is worth less than what is pending")
 

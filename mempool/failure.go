@@ -3,8 +3,11 @@ package mempool
 import (
 	"context"
 	"errors"
+	"time"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -47,4 +50,39 @@ func (t *syncer[S, X]) unlessOutdated(ctx context.Context, to target[S], cause e
 		return nil
 	}
 	return cause
+}
+
+// unreadableError names the block of the selection at which a move has failed.
+type unreadableError struct {
+	at  chain.Point
+	err error
+}
+
+func (e *unreadableError) Error() string { return e.err.Error() }
+func (e *unreadableError) Unwrap() error { return e.err }
+
+// movesWithin is how long a block that leaves the selection may be gone before the selection shows that.
+const movesWithin = 5 * time.Second
+
+// unlessMoved handles a block that could not be read. It returns nil if the selection moves within a moment,
+// since the block may have left it. If the block is still selected then, the pool is stalled, and says so.
+func (t *syncer[S, X]) unlessMoved(ctx context.Context, to target[S], cause error) error {
+	until := env.Now(ctx).Add(movesWithin)
+	now, err := stm.Query(ctx, func(tx *stm.Tx) chain.Fragment {
+		now, _ := t.p.cfg.Selection(tx)
+		tx.Check(now.Tip() != to.fragment.Tip() || env.Reached(tx, until))
+		return now
+	})
+	if err != nil || now.Tip() == to.fragment.Tip() {
+		return cause
+	}
+	unreadable, ok := errors.AsType[*unreadableError](cause)
+	if !ok {
+		return nil
+	}
+	if _, selected := now.Index(unreadable.at); selected {
+		c := t.p.content.Load(ctx)
+		t.p.cfg.Tracer.Emit(ctx, Event{Tip: c.tip, Err: cause, Move: Move{From: c.tip, To: c.tip, Count: c.size.count}})
+	}
+	return nil
 }

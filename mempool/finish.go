@@ -18,6 +18,9 @@ func isFull(err error) bool { return errors.Is(err, ErrFull) }
 // finish is the end of a move: the task's own state, the records of the past, the events.
 func (t *syncer[S, X]) finish(ctx context.Context, m *move[S, X], done outcome[X]) error {
 	t.placed, t.known = true, m.fragment
+	if m.first {
+		t.partialStart = m.missed || len(m.ids) > t.p.cfg.Limits.HistoryMax
+	}
 	for _, fs := range [][]fate[X]{done.included, done.revived, done.refused, done.entered, done.queued} {
 		for _, f := range fs {
 			t.remember(f)
@@ -32,7 +35,11 @@ func (t *syncer[S, X]) finish(ctx context.Context, m *move[S, X], done outcome[X
 	}
 	t.forgetRejected()
 	t.trace(ctx, m, done)
-	return t.reviewQueue(ctx)
+	if err := t.reviewQueue(ctx); err != nil {
+		return err // the doubt stays for the next move, which reviews the queue again
+	}
+	t.missed = false
+	return nil
 }
 
 // remember notes what a record waits for.
@@ -40,6 +47,9 @@ func (t *syncer[S, X]) remember(f fate[X]) {
 	switch {
 	case f.stage == Pending, f.stage == Queued, t.leavesJournal(f):
 		t.kept.remove(f.id)
+	case f.stage == Refused && !f.news && t.kept.aside[f.id] != nil:
+		// Its K blocks count from the first refusal. If a rollback or a long move began them again, a
+		// chain with enough of those would fill the journal for good.
 	case f.local != nil:
 		t.kept.put(&kept[X]{f.local, f.at(), f.stage == Refused})
 	default:
@@ -64,7 +74,7 @@ func (t *syncer[S, X]) trace(ctx context.Context, m *move[S, X], done outcome[X]
 	for _, fs := range [][]fate[X]{done.included, done.revived, done.refused, done.entered, done.queued} {
 		for _, f := range fs {
 			if f.news {
-				tracer.Emit(ctx, f.event(m.event.To))
+				t.tell(ctx, f, m.event.To)
 			}
 		}
 	}
@@ -114,9 +124,11 @@ func (t *syncer[S, X]) release(ctx context.Context, included []fate[X]) error {
 	old := slices.Concat(t.kept.takeDeep(t.known.Tip(), t.p.cfg.K), t.takeFinal(included), t.takeEvicted())
 	for len(old) > 0 {
 		n := min(len(old), portion)
+		ended := make([]past, n)
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
-			for _, k := range old[:n] {
+			for i, k := range old[:n] {
 				r := *t.p.index.find(tx, k.local.item.id)
+				ended[i] = past{r.id, r.at()} // not k.at: a rollback changes the tip of a refusal
 				r.local = nil
 				t.p.index.put(tx, &r)
 				t.p.journal.leave(tx, k.local)
@@ -126,8 +138,8 @@ func (t *syncer[S, X]) release(ctx context.Context, included []fate[X]) error {
 		if err != nil {
 			return err
 		}
-		for _, k := range old[:n] {
-			t.history.push(past{k.local.item.id, k.at})
+		for _, p := range ended {
+			t.history.push(p)
 		}
 		old = old[n:]
 	}
@@ -136,6 +148,11 @@ func (t *syncer[S, X]) release(ctx context.Context, included []fate[X]) error {
 
 // forget drops the oldest n of the past, if they are still as they were then.
 func (t *syncer[S, X]) forget(ctx context.Context, n int) error {
+	return t.forgetUnless(ctx, n, func(*record[X]) bool { return false })
+}
+
+// forgetUnless is like forget, but the records that stay become the newest of the history.
+func (t *syncer[S, X]) forgetUnless(ctx context.Context, n int, stays func(*record[X]) bool) error {
 	for n > 0 {
 		old := t.history.pop(min(n, portion))
 		n -= len(old)
@@ -147,7 +164,9 @@ func (t *syncer[S, X]) forget(ctx context.Context, n int) error {
 		if recent {
 			t.history.older = t.history.len()
 		}
+		var staying []past
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
+			staying = nil
 			if recent {
 				t.p.nextGeneration(tx)
 			}
@@ -155,7 +174,11 @@ func (t *syncer[S, X]) forget(ctx context.Context, n int) error {
 				if i%preloadMax == 0 {
 					t.p.index.preload(tx, len(old)-i, func(k int) *chain.Hash { return &old[i+k].id })
 				}
-				if r := t.p.index.find(tx, p.id); r != nil && r.at() == p.at && r.item == nil && r.local == nil {
+				r := t.p.index.find(tx, p.id)
+				unchanged := r != nil && r.at() == p.at && r.item == nil && r.local == nil
+				if unchanged && stays(r) {
+					staying = append(staying, p)
+				} else if unchanged {
 					t.p.index.forget(tx, p.id)
 				}
 			}
@@ -164,6 +187,9 @@ func (t *syncer[S, X]) forget(ctx context.Context, n int) error {
 		if err != nil {
 			return err
 		}
+		for _, p := range staying {
+			t.history.push(p)
+		}
 	}
 	return nil
 }
@@ -171,9 +197,9 @@ func (t *syncer[S, X]) forget(ctx context.Context, n int) error {
 func (p *pool[S, X]) nextGeneration(tx *stm.Tx) { p.generation.Set(tx, p.generation.Get(tx)+1) }
 
 // forgetAll drops all of the past: nobody can tell which of it still holds. What is in the journal is tried again, also what Submit found there
-// until it was dropped.
+// until it was dropped. A doubt holds on any chain and stays, or Submit would call that transaction refused.
 func (t *syncer[S, X]) forgetAll(ctx context.Context) error {
-	err := t.forget(ctx, t.history.len())
+	err := t.forgetUnless(ctx, t.history.len(), func(r *record[X]) bool { return r.unsure })
 	if err == nil {
 		err = t.learn(ctx)
 	}

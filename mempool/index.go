@@ -16,10 +16,11 @@ type record[X any] struct {
 	filter uint64     // has the bits of this record and all that follow, so that most searches end early
 	next   *record[X] // in the bucket
 
-	stage Stage
-	item  *item[X]  // of a Pending or Queued one
-	local *local[X] // in the journal
-	end   *verdict  // of an Included or Refused one
+	stage  Stage
+	unsure bool      // of a Refused one: it may have run in a block that the pool has missed
+	item   *item[X]  // of a Pending or Queued one
+	local  *local[X] // in the journal
+	end    *verdict  // of an Included or Refused one
 }
 
 // verdict is where a transaction was included or refused. Those of one block share it. Immutable.

@@ -159,6 +159,12 @@ func (w *world) block(ctx context.Context, p chain.Point) (chain.Block, error) {
 	return b, nil
 }
 
+// blockAt returns a block of the selected chain.
+func (w *world) blockAt(ctx context.Context, n chain.BlockNo) (chain.Block, error) {
+	path := query(ctx, func(tx *stm.Tx) []chain.Block { return w.path(tx, w.now.Get(tx).fragment.Tip()) })
+	return w.block(ctx, path[n-1].Point())
+}
+
 func with[K comparable, V any](m map[K]V, k K, v V) map[K]V {
 	out := map[K]V{k: v}
 	for a, b := range m {

@@ -281,9 +281,9 @@ func TestTheChainGoesOutOfSight(t *testing.T) {
 		s, err := settle(ctx, p)
 		require.NoError(t, err)
 		require.Equal(t, []chain.Hash{c.id(), a.id()}, ids(s))
-		require.Equal(t, Refused, query(ctx, func(tx *stm.Tx) Status { return p.Status(tx, b.id()) }).Stage)
+		require.Equal(t, Unknown, query(ctx, func(tx *stm.Tx) Status { return p.Status(tx, b.id()) }).Stage)
 		_, err = p.Submit(ctx, b.raw())
-		require.ErrorIs(t, err, ErrRefused)
+		require.ErrorIs(t, err, ErrUnsure)
 	})
 }
 

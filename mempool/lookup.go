@@ -35,10 +35,11 @@ func (p *pool[S, X]) withIndex(tx *stm.Tx, id chain.Hash, s Status) Status {
 	return s
 }
 
-// unlessIncluded returns nil in place of the refusal of a transaction that is on the chain.
+// unlessIncluded returns nil in place of the refusal of a transaction that is on the chain, and ErrUnsure
+// if it may be.
 func (p *pool[S, X]) unlessIncluded(ctx context.Context, id chain.Hash, refusal error) error {
 	if p.cfg.Index == nil {
-		return refusal
+		return p.unlessInDoubt(ctx, id, refusal)
 	}
 	// A client that sends an included transaction again may find its nonce used, the ledger's format
 	// changed, or the pool full. Other errors are not about the transaction.

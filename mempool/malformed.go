@@ -9,6 +9,7 @@ import (
 // dropMalformed ends the journal entries that the ledger no longer parses, and records why.
 func (t *syncer[S, X]) dropMalformed(ctx context.Context, entries []loaded[X]) error {
 	tip := t.known.Tip()
+	unsure := t.partialStart && t.p.cfg.Index == nil // an entry may have run under the earlier ledger
 	for _, e := range entries {
 		id := e.local.item.id
 		end := refusedAt(id, tip, &MalformedError{id, e.err})
@@ -17,7 +18,7 @@ func (t *syncer[S, X]) dropMalformed(ctx context.Context, entries []loaded[X]) e
 			if t.p.Status(tx, id).Stage == Included {
 				return true
 			}
-			t.p.index.put(tx, &record[X]{id: id, stage: Refused, end: end})
+			t.p.index.put(tx, &record[X]{id: id, stage: Refused, unsure: unsure, end: end})
 			return false
 		})
 		if err != nil {
@@ -25,6 +26,8 @@ func (t *syncer[S, X]) dropMalformed(ctx context.Context, entries []loaded[X]) e
 		}
 		if !onChain {
 			t.history.push(past{id, tip})
+		}
+		if !onChain && !unsure {
 			t.p.cfg.Tracer.Emit(ctx, Event{Stage: Refused, ID: id, Local: true, Tip: tip, Err: end.err})
 		}
 	}

@@ -16,9 +16,11 @@ type model struct {
 	state   *book // of the tip
 	path    []chain.Block
 	pending []*known
-	locals  []*known      // the journal, in its order
-	horizon chain.BlockNo // blocks up to this one were not read
-	reads   bool          // a transaction for which there is no room, since it might be worth it
+	locals  []*known            // the journal, in its order
+	horizon chain.BlockNo       // blocks up to this one were not read
+	reads   bool                // a transaction for which there is no room, since it might be worth it
+	bridges bool                // the pool has Config.BlockAt
+	unsure  map[chain.Hash]bool // refused after blocks that were not read
 }
 
 // known is a transaction that the model has.
@@ -27,6 +29,7 @@ type known struct {
 	local bool
 	stage Stage
 	at    chain.Tip
+	since chain.BlockNo // of a refused one: the height at which it first was
 }
 
 func (m *model) find(id chain.Hash) *known {
@@ -86,6 +89,17 @@ func bytesOf(ks []*known) (n int) {
 
 // add is Submit or Offer.
 func (m *model) add(o op, own bool) error {
+	err := m.admit(o, own)
+	if err == nil {
+		delete(m.unsure, o.id())
+	}
+	if own && err == ErrRefused && m.unsure[o.id()] {
+		return ErrUnsure
+	}
+	return err
+}
+
+func (m *model) admit(o op, own bool) error {
 	id := o.id()
 	k := m.find(id)
 	at, on := m.included(id)
@@ -141,7 +155,7 @@ func (m *model) move(path []chain.Block, state *book, hidden bool) {
 	m.path, m.state = path, state
 	rollback := len(removed) > 0
 	anchor := max(len(path)-m.k, 0)
-	blind := n < anchor // what both chains hold is not in sight
+	blind := n < anchor && !m.bridges // what both chains hold is not in sight
 	if blind {
 		removed, added, rollback = nil, path[anchor:], true
 		m.horizon = chain.BlockNo(anchor)
@@ -171,6 +185,7 @@ func (m *model) move(path []chain.Block, state *book, hidden bool) {
 	for _, b := range added {
 		for _, o := range opsOf(b) {
 			in[o.id()] = b.Header.Tip()
+			delete(m.unsure, o.id())
 		}
 	}
 	all = slices.DeleteFunc(all, func(k *known) bool {
@@ -185,12 +200,18 @@ func (m *model) move(path []chain.Block, state *book, hidden bool) {
 			k.stage, k.at = Included, at
 		}
 	}
-	m.settle(all, rollback)
+	m.settle(all, rollback, blind)
 }
 
 // settle makes the new content of what may stay.
-func (m *model) settle(all []*known, rollback bool) {
+func (m *model) settle(all []*known, rollback, missed bool) {
+	for _, k := range all {
+		m.unsure[k.id()] = m.unsure[k.id()] || missed
+	}
 	refuse := func(k *known) {
+		if k.stage != Refused { // no fork begins its K blocks again
+			k.since = m.tip().BlockNo
+		}
 		if k.stage != Refused || rollback {
 			k.at = m.tip()
 		}
@@ -213,16 +234,25 @@ func (m *model) settle(all []*known, rollback bool) {
 	}
 	for _, k := range m.pending {
 		k.stage, k.at = Pending, chain.Tip{}
+		delete(m.unsure, k.id())
 	}
 	m.locals = slices.DeleteFunc(m.locals, func(k *known) bool {
-		return k.stage != Pending && m.tip().BlockNo-k.at.BlockNo >= chain.BlockNo(m.k) && m.tip().BlockNo >= k.at.BlockNo
+		from := k.at.BlockNo
+		if k.stage == Refused {
+			from = k.since
+		}
+		return k.stage != Pending && m.tip().BlockNo >= from+chain.BlockNo(m.k)
 	})
 }
 
 // restart is a crash: what is not in the journal is gone.
 func (m *model) restart() {
 	m.pending = nil
+	clear(m.unsure)
 	m.horizon = chain.BlockNo(max(int(m.tip().BlockNo)-m.k, 0))
+	if m.bridges && len(m.locals) > 0 {
+		m.horizon = 0
+	}
 	var all []*known
 	for _, k := range m.locals {
 		if at, on := m.included(k.id()); on && at.BlockNo > m.horizon {
@@ -232,7 +262,7 @@ func (m *model) restart() {
 		k.stage = Pending
 		all = append(all, k)
 	}
-	m.settle(all, true)
+	m.settle(all, true, m.horizon > 0)
 }
 
 // same compares the pool with the model.
@@ -265,7 +295,11 @@ func (m *model) same(tx *stm.Tx, p *testPool) error {
 		return errors.New("a ticket after the last")
 	}
 	for _, k := range slices.Concat(m.pending, m.locals) {
-		if st := p.Status(tx, k.id()); st.Stage != k.stage || st.At != k.at || (st.Err != nil) != (k.stage == Refused) || !p.Has(tx, k.id()) {
+		want := Status{Stage: k.stage, At: k.at}
+		if m.unsure[k.id()] {
+			want = Status{}
+		}
+		if st := p.Status(tx, k.id()); st.Stage != want.Stage || st.At != want.At || (st.Err != nil) != (k.stage == Refused) || !p.Has(tx, k.id()) {
 			return fmt.Errorf("%+v: %+v", k, st)
 		}
 	}

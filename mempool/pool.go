@@ -140,6 +140,9 @@ func (p *pool[S, X]) Status(tx *stm.Tx, id chain.Hash) Status {
 	if r == nil {
 		return p.withIndex(tx, id, Status{})
 	}
+	if err := r.doubt(); err != nil {
+		return Status{Err: err}
+	}
 	return p.withIndex(tx, id, Status{Stage: r.stage, At: r.at(), Err: r.err()})
 }
 

@@ -70,7 +70,7 @@ func (t *syncer[S, X]) promote(ctx context.Context, nonces []sequence) error {
 			more = f.record != nil && f.stage == Pending
 			if f.news {
 				t.remember(f)
-				t.p.cfg.Tracer.Emit(ctx, f.event(t.known.Tip()))
+				t.tell(ctx, f, t.known.Tip())
 			}
 		}
 	}
@@ -148,7 +148,7 @@ func (t *syncer[S, X]) refuseQueued(tx *stm.Tx, it *item[X], tip chain.Tip, caus
 	totals := t.p.totals.Get(tx)
 	totals.Refused++
 	t.p.totals.Set(tx, totals)
-	return t.put(tx, record[X]{id: it.id, stage: Refused, end: refusedAt(it.id, tip, cause)})
+	return t.put(tx, t.refusedRecord(tx, it.id, refusedAt(it.id, tip, cause)))
 }
 
 // demote queues a transaction whose predecessor is gone after a move or a restart. A local one is

@@ -63,7 +63,11 @@ func (r *run) chain(ctx context.Context) (hide bool, err error) {
 	if n := len(path) - back; n > 0 {
 		tip = path[n-1].Header.Tip()
 	}
-	for range max(1, back+r.draw(1, "longer")) {
+	longer := r.draw(1, "longer")
+	if r.draw(5, "far") == 5 {
+		longer += r.m.k
+	}
+	for range max(1, back+longer) {
 		s := r.w.states.Load(ctx)[tip.Point.Hash]
 		var raws [][]byte
 		for _, o := range rapid.Permutation(r.ops).Draw(r.T, "ops") {
@@ -83,7 +87,11 @@ func (r *run) chain(ctx context.Context) (hide bool, err error) {
 func (r *run) status(tx *stm.Tx, p *testPool) error {
 	for _, o := range r.ops {
 		st, has := p.Status(tx, o.id()), p.Has(tx, o.id())
-		if at, on := r.m.included(o.id()); on && at.BlockNo > r.m.horizon {
+		at, on := r.m.included(o.id())
+		if on && st.Stage == Refused || errors.Is(st.Err, ErrUnsure) != r.m.unsure[o.id()] {
+			return fmt.Errorf("%+v, on the chain %v, in doubt %v: %+v", o, on, r.m.unsure[o.id()], st)
+		}
+		if on && at.BlockNo > r.m.horizon {
 			if want := (Status{Stage: Included, At: at}); st != want || !has {
 				return fmt.Errorf("%+v is on the chain at %v: %+v", o, at, st)
 			}
@@ -127,6 +135,9 @@ func (r *run) compare(plant func(*testPool, *syncer[any, any])) error {
 	for range 3 {
 		cfg := r.w.config(r.store)
 		cfg.Limits = r.m.limits
+		if r.m.bridges {
+			cfg.BlockAt = r.w.blockAt
+		}
 		if r.ledger != nil {
 			cfg.Ledger = r.ledger
 		}
@@ -191,7 +202,8 @@ func newRun(t *rapid.T) *run {
 	if rapid.Bool().Draw(t, "few bytes") {
 		l.BytesMax = 120
 	}
-	return &run{T: t, w: newWorld(k), store: store.NewMemory(), moved: stm.NewVar(chain.Tip{}), m: &model{k: k, limits: l}}
+	m := &model{k: k, limits: l, bridges: rapid.Bool().Draw(t, "BlockAt"), unsure: map[chain.Hash]bool{}}
+	return &run{T: t, w: newWorld(k), store: store.NewMemory(), moved: stm.NewVar(chain.Tip{}), m: m}
 }
 
 // TestModel makes random histories of submissions, offers, blocks, rollbacks and restarts: the pool is always what the model is.

@@ -8,7 +8,7 @@ import (
 	"github.com/synodkit/synod/chain"
 )
 
-// kept is a transaction in the journal that is not pending: included at a block, or aside since the ledger refused it at a tip.
+// kept is a transaction in the journal that is not pending: included at a block, or aside since the ledger first refused it at a tip.
 type kept[X any] struct {
 	local *local[X]
 	at    chain.Tip

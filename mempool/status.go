@@ -11,7 +11,7 @@ type Stage uint8
 
 // The stages.
 const (
-	Unknown  Stage = iota // never seen, or forgotten
+	Unknown  Stage = iota // never seen, forgotten, or in doubt; see [ErrUnsure]
 	Pending               // in the pool
 	Included              // in a block of the selected chain
 	Refused               // was in the pool or on the chain, and is not valid any more; a local one is tried again at each new tip
@@ -31,7 +31,7 @@ func (s Stage) String() string {
 type Status struct {
 	Stage Stage
 	At    chain.Tip // Included: the block; Refused: the tip on which it was
-	Err   error     // Refused: why, a *RefusedError; wraps ErrFull if it gave way to others. Unknown: a failure of Config.Index
+	Err   error     // Refused: why, a *RefusedError; wraps ErrFull if it gave way to others. Unknown: ErrUnsure, or a failure of Config.Index
 }
 
 // Stats are the sizes of a pool, and counts since Open. Its tags are for package trace/promsink.
@@ -52,13 +52,14 @@ type Stats struct {
 }
 
 // Event is what a tracer sees: a transaction's new stage, or, when Stage is Unknown, that the pool has moved to another tip.
+// With Unknown and an Err, the pool stays at its tip, because it cannot read a selected block.
 type Event struct {
 	Stage Stage
 	ID    chain.Hash
 	Local bool
 	Bytes int       // of a Pending one
 	Tip   chain.Tip // Included: the block; else the pool's
-	Err   error     // of a Refused one
+	Err   error     // of a Refused one, or why the pool cannot move
 	Move  Move
 }
 
@@ -73,8 +74,11 @@ type Move struct {
 	Count          int // pending now
 }
 
-// Kind is the stage in words, or that the pool has moved: for metrics.
+// Kind is the stage in words, or that the pool has moved or is stalled: for metrics.
 func (e Event) Kind() string {
+	if e.Stage == Unknown && e.Err != nil {
+		return "stalled"
+	}
 	if e.Stage == Unknown {
 		return "moved"
 	}
@@ -89,6 +93,9 @@ func (e Event) String() string {
 	}
 	switch m := e.Move; e.Stage {
 	case Unknown:
+		if e.Err != nil {
+			return fmt.Sprintf("stalled at %v: %v", e.Tip, e.Err)
+		}
 		return fmt.Sprintf("moved from %v to %v: %d blocks back, %d added; %d included, %d returned, %d refused, %d pending",
 			m.From, m.To, m.Removed, m.Added, m.Included, m.Returned, m.Refused, m.Count)
 	case Refused:

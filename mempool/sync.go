@@ -24,6 +24,9 @@ type syncer[S, X any] struct {
 	history history
 	kept    *shelf[X]
 
+	missed       bool // a move has passed blocks without reading them, and not all transactions are checked again yet
+	partialStart bool // the first move has not recorded every transaction of the chain
+
 	rejected []refusal[X] // by Pool.Reject: to be removed, or to stay aside
 	retry    bool         // the last move failed on an outdated state
 
@@ -125,11 +128,9 @@ func (t *syncer[S, X]) follow(ctx context.Context, to target[S]) error {
 	}
 	m, err := t.plan(ctx, to)
 	if err != nil {
-		if t.moved(ctx, to) {
-			return nil // a block that was selected then is gone: begin again
-		}
-		return err
+		return t.unlessMoved(ctx, to, err)
 	}
+	t.missed = t.missed || m.missed
 	if err := t.p.awaitIndexFor(ctx, m); err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func (n *assembly) isSelected(tx *stm.Tx, at chain.Tip) bool {
 
 // openPool starts the transaction index, and then the mempool, which waits for it.
 func (n *assembly) openPool(ctx context.Context, s *registry.Scope) (err error) {
-	var index mempool.Index
+	var index mempool.Index = emptyIndex{}
 	if !n.cfg.NoIndex {
 		n.index, err = txindex.Open(ctx, txindex.Config{
 			Store: n.cfg.Store, Fragment: n.view.fragment, Base: n.view.chain.Base, BlockAt: n.view.chain.BlockAt,
@@ -86,3 +86,10 @@ func (n *assembly) openPool(ctx context.Context, s *registry.Scope) (err error) 
 	n.pool, err = n.cfg.openPool(ctx, s, n.cfg, n.view.chain, index)
 	return err
 }
+
+// emptyIndex stands in for the index under Config.NoIndex. Without one the pool would answer
+// mempool.ErrUnsure, but a node's clients learn of that doubt from TxStatus.SearchedFrom.
+type emptyIndex struct{}
+
+func (emptyIndex) Lookup(*stm.Tx, chain.Hash) (chain.Tip, error) { return chain.Tip{}, nil }
+func (emptyIndex) Reached(*stm.Tx, chain.BlockNo) bool           { return true }
