@@ -114,7 +114,8 @@ func (t *syncer[S, X]) record(tx *stm.Tx, m *move[S, X], q *pass[S, X], out *out
 			continue
 		}
 		at := m.event.To
-		if t.kept.aside[r.item.id] != nil && m.event.Removed == 0 && !m.blind {
+		// At the first move all entries are aside, but none has a tip yet, and a zero one would end it at once.
+		if t.kept.aside[r.item.id] != nil && m.event.Removed == 0 && !m.blind && !m.first {
 			at = t.p.index.find(tx, r.item.id).at() // since then
 		}
 		out.refused = append(out.refused, t.put(tx, t.refusedRecord(tx, r.item.id, &verdict{at, r.err})))

@@ -271,3 +271,35 @@ func TestStalledPoolSaysWhyAndGoesOn(t *testing.T) {
 		})
 	})
 }
+
+// Before its first move the pool stands on the zero Tip, which is also the default genesis of chainsel.
+func TestRestartKeepsARefusedEntryOnAChainFromTheZeroTip(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		var blocks []chain.Block
+		var tip chain.Tip
+		grow := func(state *book) {
+			h := chain.NewHeader(chain.Fields{Slot: tip.Point.Slot + 1, BlockNo: tip.BlockNo + 1, Prev: tip.Point.Hash}, nil)
+			blocks, tip = append(blocks, chain.Block{Header: h}), h.Tip()
+			require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+				r.now.Set(tx, &selected{chain.NewFragment(tip), state})
+				return nil
+			}))
+			r.pause(ctx)
+		}
+		r.cfg.Ledger = opaque{}
+		r.cfg.BlockAt = func(_ context.Context, n chain.BlockNo) (chain.Block, error) { return blocks[n-1], nil }
+		r.run(ctx, func() { r.submit(ctx, nil, nth(0)) })
+		for range r.cfg.K {
+			grow(nil)
+		}
+		taken, err := bank{}.Check(nil, op{Account: "a"})
+		require.NoError(t, err)
+		grow(taken)
+		r.run(ctx, func() {
+			r.expect(ctx, nth(0), Refused, errNonce)
+			require.Equal(t, tip, query(ctx, func(tx *stm.Tx) Status { return r.pool.Status(tx, nth(0).id()) }).At)
+			grow(nil)
+			r.expect(ctx, nth(0), Pending, nil)
+		})
+	})
+}
