@@ -12,5 +12,5 @@
 //
 // # Limits
 //
-// Members have equal weights, and the notation has at most ten of them.
+// Members have equal weights, except in [Thresholds], and the notation has at most ten of them.
 package dagtest
