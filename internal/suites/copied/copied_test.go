@@ -12,12 +12,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/registry/registrytest"
 )
 
 const (
 	synod   = "github.com/synodkit/synod"
 	outside = "example.com/myapp"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 func TestInvitedFoldersWorkWhenCopied(t *testing.T) {
 	long.SkipUnlessWide(t)
