@@ -86,6 +86,9 @@ func (f *Follower) Intersect(tx *stm.Tx, points []chain.Point) (chain.Point, boo
 // Next is the next step towards the selection, or false if the follower is at its end: wait with Check. What is older than the selection's
 // fragment is read from the store in the transaction: it never changes, so that is as good as a constant.
 //
+// With Config.Retain, a slow consumer's position can be pruned. Next then gives false until Intersect has
+// moved the follower, so ask [Follower.Pruned] before waiting, as its example does.
+//
 // A store that cannot be read ends the chain's selection task, and Next gives false.
 func (f *Follower) Next(tx *stm.Tx) (chain.Step, bool) {
 	at, frag := f.at.Get(tx), f.selection(tx)
