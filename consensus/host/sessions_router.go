@@ -18,6 +18,9 @@ type Network interface {
 
 // Serve runs the sessions of replicas over a network until ctx ends or the network fails. It keeps
 // connections to the addresses in dial and takes all inbound streams. It does not call Replica.Run.
+//
+// The addresses are fixed, so members that join later never dial each other. If the members can change,
+// use a [Router] whose Dial follows them, as the example of raft.Protocol does with [Log.Peers].
 func Serve(ctx context.Context, network Network, dial []string, replicas ...*Replica) error {
 	router := NewRouter(RouterConfig{Network: network, Dial: func(*stm.Tx) []string { return dial }})
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {

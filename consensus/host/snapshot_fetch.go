@@ -91,6 +91,24 @@ func (s *snapshotExchange) fetchIfPruned(ctx context.Context, k *snapshot.Keeper
 	})
 }
 
+// canStrand reports whether the replica is left without a way back once its peers have pruned its next
+// decision. A Snapshotter fetches a snapshot, and a Persistent application brings its own state. Without
+// proofs, peers offer no decisions at all, which must not count as pruning.
+func (d *factDriver) canStrand() bool {
+	return d.app.snapshotter == nil && d.app.persistent == nil && d.family.proves != nil
+}
+
+// explainStranded is transport.Config.Stranded. A replica that can strand fetches no snapshot, so
+// nothing else gives it a reason to wait.
+func (s *snapshotExchange) explainStranded(tx *stm.Tx, height uint64) {
+	var reason string
+	if height > 0 {
+		reason = fmt.Sprintf("a checkpoint: peers have pruned decision %d, and the App is no host.Snapshotter, "+
+			"which all replicas need to catch up beyond Config.Keep", height)
+	}
+	s.waiting.Set(tx, reason)
+}
+
 // survey collects offers until enough members vouch for one snapshot above a height. A snapshot
 // whose transfer has begun was vouched for then, and is preferred, unless only a few slow members still have it.
 func (s *snapshotExchange) survey(ctx context.Context, k *snapshot.Keeper, ask AskSnapshot, height uint64) (vouch.Entry, bool) {

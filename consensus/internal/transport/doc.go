@@ -55,6 +55,7 @@
 //   - relayPlanner owns our subscription, and chooses the relays for each member's votes.
 //   - factRelay owns the schedule of repairs. It sends facts, each after the payloads that it names.
 //   - catchUp owns the fetched decisions. A second task has the replica verify them.
+//   - strandedWatch notices that the peers have pruned the next decision.
 //
 // The other sessions have a type each: direct, snapshots and versionGossip.
 //
