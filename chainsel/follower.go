@@ -39,7 +39,7 @@ type cursor struct {
 func (c *database[S]) NewFollower(ctx context.Context) (*Follower, error) {
 	return stm.Atomically(ctx, func(tx *stm.Tx) (*Follower, error) {
 		if !c.followers.TryAcquire(tx, 1) {
-			return nil, fmt.Errorf("%w: %d followers", ErrLimit, c.cfg.FollowersMax)
+			return nil, fmt.Errorf("%w: %d followers, which is Config.FollowersMax", ErrLimit, c.cfg.FollowersMax)
 		}
 		f := &Follower{
 			selection: func(tx *stm.Tx) chain.Fragment { return c.sel.Get(tx).Fragment },

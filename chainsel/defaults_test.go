@@ -1,0 +1,40 @@
+package chainsel
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/store"
+)
+
+// Whoever can make headers can make such blocks without end, so only a setting may give them more room.
+func TestDefaultsKeepRivalsAndOrphansOutOfTheStore(t *testing.T) {
+	const offered, kept = 30, 24
+	body := strings.Repeat(".", 1_040_000) // 24 of them fill the memory
+	for name, parent := range map[string]chain.Tip{"rivals": genesis, "orphans": after(genesis, "unknown").Header.Tip()} {
+		cfg := config(store.NewMemory())
+		cfg.K = 100
+		open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
+			add(t, ctx, c, run(genesis, 3, "ours")...)
+			for i := range chain.Slot(offered) {
+				add(t, ctx, c, afterBy(parent, 1+i, body))
+			}
+			require.EqualValues(t, offered-kept, query(ctx, c.Stats).Evicted, name)
+			require.Zero(t, stagedIn(t, cfg), name)
+		})
+	}
+}
+
+func TestDefaultHasAFollowerForEachOfManyPeers(t *testing.T) {
+	open(t, config(store.NewMemory()), func(ctx context.Context, c *Chain[tallied]) {
+		for range 1000 {
+			f, err := c.NewFollower(ctx)
+			require.NoError(t, err)
+			defer f.Close(ctx)
+		}
+	})
+}
