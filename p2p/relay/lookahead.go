@@ -1,13 +1,10 @@
 package relay
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -16,29 +13,16 @@ import (
 // has read as many headers beyond its own tip as it may, and they do not beat its chain.
 var ErrLookahead = errors.New("relay: the peer's chain is too long to compare")
 
-// lookaheadPause is the time between checks. The next session reads the same headers, so this limits their cost.
-const lookaheadPause = 30 * time.Second
-
 // lookahead returns how many headers are read beyond the tip.
-func (b blocks) lookahead() int { return b.chain.K() + 64 }
+func (b *blocks) lookahead() int { return b.chain.K() + 64 }
 
-// watchLookahead returns ErrLookahead or the error of ctx.
-func (b blocks) watchLookahead(ctx context.Context, peer p2p.PeerID) error {
-	check := func(tx *stm.Tx) error {
-		ours := b.selection(tx)
-		theirs, _ := b.candidates.Of(tx, peer)
-		if theirs.Tip().BlockNo < ours.Tip().BlockNo+chain.BlockNo(b.lookahead()) || b.chain.BetterChain(theirs, ours) {
-			return nil
-		}
-		return fmt.Errorf("%w: that of %s is no better than ours up to block %d, and the limit is %d beyond our block %d; "+
-			"if it is better further on, sync again from an empty store", ErrLookahead, peer, theirs.Tip().BlockNo, b.lookahead(), ours.Tip().BlockNo)
+// checkLookahead returns ErrLookahead or nil.
+func (b *blocks) checkLookahead(tx *stm.Tx, peer p2p.PeerID) error {
+	ours := b.selection(tx)
+	theirs, _ := b.candidates.Of(tx, peer)
+	if theirs.Tip().BlockNo < ours.Tip().BlockNo+chain.BlockNo(b.lookahead()) || b.chain.BetterChain(theirs, ours) {
+		return nil
 	}
-	for {
-		if err := env.Sleep(ctx, lookaheadPause); err != nil {
-			return err
-		}
-		if err := stm.Do(ctx, check); err != nil {
-			return err
-		}
-	}
+	return fmt.Errorf("%w: that of %s is no better than ours up to block %d, and the limit is %d beyond our block %d; "+
+		"if it is better further on, sync again from an empty store", ErrLookahead, peer, theirs.Tip().BlockNo, b.lookahead(), ours.Tip().BlockNo)
 }
