@@ -31,7 +31,7 @@ func (j judge) Report(ctx context.Context, v *p2p.Violation) {
 	switch {
 	case strings.HasPrefix(string(v.Peer), "guest"):
 	case j.w.late && peers.PenaltyOf(v.Kind) == peers.Slowness:
-		j.w.note("  %s says after %v: %v", j.by.Name(), env.ClockOf(ctx).Elapsed().Round(time.Second), v)
+		j.w.note("  %s says: %v", j.by.Name(), v)
 	default:
 		j.w.fail(fmt.Errorf("%s blames a correct node: %w", j.by.Name(), v))
 	}

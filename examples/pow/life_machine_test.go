@@ -92,7 +92,7 @@ func (w *world) runNode(ctx context.Context, s *registry.Scope, m *machine) erro
 	if err != nil {
 		return err
 	}
-	network, err := w.net.Join(ctx, m.id(), simnet.NodeConfig{AcceptMax: 256})
+	network, err := w.net.Join(ctx, m.id(), simnet.NodeConfig{AcceptMax: 256, Protocols: mesh.Protocols(n.sessions), StreamsPeerMax: 32})
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,92 @@
+package authority
+
+import (
+	"fmt"
+	"maps"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+)
+
+// Account is what a key owns, and how many payments it has made.
+type Account struct{ Balance, Nonce uint64 }
+
+// State holds the accounts. It is never modified, and the sum of its balances must fit into a uint64.
+type State map[sign.PublicKey]Account
+
+// Payment is valid if its Nonce is that of the sender's account.
+type Payment struct {
+	From, To      sign.PublicKey
+	Amount, Nonce uint64
+}
+
+type signedPayment struct {
+	Payment   Payment
+	Signature sign.Signature
+}
+
+// Sign returns the transaction that makes a payment on the network of a genesis.
+func Sign(g chain.Genesis, key sign.PrivateKey, p Payment) ([]byte, error) {
+	content, err := chain.Marshal(p)
+	if err != nil {
+		return nil, err
+	}
+	return chain.Marshal(signedPayment{p, newLedger(g).domain.Sign(key, content)})
+}
+
+// ledger serves both the chain and the pool. A body is the list of its transactions.
+type ledger struct{ domain sign.Domain }
+
+func newLedger(g chain.Genesis) ledger {
+	return ledger{sign.Domain{Kind: "payment", Version: 1, Genesis: g.Hash()}}
+}
+
+func (l ledger) Parse(raw []byte) (Payment, error) {
+	var x signedPayment
+	if err := chain.Unmarshal(raw, &x); err != nil {
+		return Payment{}, err
+	}
+	content, err := chain.Marshal(x.Payment)
+	if err != nil {
+		return Payment{}, err
+	}
+	return x.Payment, l.domain.Verify(x.Payment.From, content, x.Signature)
+}
+
+func (ledger) Check(s State, p Payment) (State, error) {
+	from := s[p.From]
+	if from.Nonce != p.Nonce || from.Balance < p.Amount {
+		return nil, fmt.Errorf("payment of %d with nonce %d, but the account is %+v", p.Amount, p.Nonce, from)
+	}
+	next := State{}
+	maps.Copy(next, s) // forks share the old state
+	next[p.From] = Account{from.Balance - p.Amount, from.Nonce + 1}
+	to := next[p.To]
+	next[p.To] = Account{to.Balance + p.Amount, to.Nonce}
+	return next, nil
+}
+
+func (ledger) Transactions(b chain.Block) ([][]byte, error) {
+	var raws [][]byte
+	err := chain.Unmarshal(b.Body, &raws)
+	return raws, err
+}
+
+// Apply refuses only what Parse or Check does, so every block that the pool fills is valid.
+func (l ledger) Apply(s State, b chain.Block) (State, error) {
+	raws, err := l.Transactions(b)
+	if err != nil {
+		return nil, err
+	}
+	for _, raw := range raws {
+		p, err := l.Parse(raw)
+		if err != nil {
+			return nil, err
+		}
+		s, err = l.Check(s, p)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
