@@ -111,14 +111,14 @@ type load struct {
 }
 
 func (w *world) pickLoad() load {
-	l := load{pick(w, "quiet", "busy", "expiring", "flood", "flood"), pick[time.Duration](w, 2, 2, 12) * time.Minute, pick(w, 5, 60, 450)}
+	l := load{pick(w, "quiet", "busy", "expiring", "flood"), pick[time.Duration](w, 2, 2, 12) * time.Minute, pick(w, 5, 60, 450)}
 	switch {
 	case len(w.machines) > 10: // more would take minutes of CPU time
 		l.kind, l.length = "busy", 20*time.Second
 	case l.kind == "quiet":
 		l.length = pick[time.Duration](w, 10, 70, 70) * time.Minute // chainsync waits an hour for a block
-	case l.kind == "flood" && w.flooded:
-		l.kind = "expiring"
+	case w.flooded: // every step now costs more
+		l.kind, l.length = "expiring", time.Minute
 	case l.kind == "flood":
 		l.length, l.depth = 20*time.Minute, 450
 	}
@@ -132,7 +132,7 @@ func (w *world) episode(ctx context.Context) {
 	var guests []*machine
 	if l.kind == "flood" {
 		w.flood(ctx, pick(w, w.machines...), pick(w, 450, 450, 600))
-	} else {
+	} else if !w.flooded { // or each would fetch the whole flood
 		guests = w.invite(ctx, pick(w, 0, 2))
 	}
 	end := env.Now(ctx).Add(l.length)

@@ -16,10 +16,10 @@ import (
 // wordBytesMax bounds the words of a block. It must be at least the pool's TxBytesMax, or a word could wait for ever.
 const wordBytesMax = 64 << 10
 
-// mine tries ten nonces per second while there is work.
+// mine tries to make a block once per second while there is work.
 func (n *node) mine(ctx context.Context) error {
 	wordsMax := wordBytesMax
-	for env.Sleep(ctx, 100*time.Millisecond) == nil {
+	for env.Sleep(ctx, time.Second) == nil {
 		var at chainsel.Selection[[]string]
 		var pending mempool.Snapshot[[]string, string]
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
@@ -34,8 +34,8 @@ func (n *node) mine(ctx context.Context) error {
 		}
 		fit := pending.FitEntries(at.Tip(), at.State, wordBytesMax)
 		fit = fit[:min(len(fit), wordsMax)]
-		block := newBlock(at.Tip(), fit, env.Rand(ctx).Uint64())
-		if checkHeader(block.Header) != nil {
+		block, found := tryNonces(ctx, at.Tip(), fit)
+		if !found {
 			continue
 		}
 		wordsMax, err = n.add(ctx, block, fit, wordsMax)
@@ -53,17 +53,24 @@ func (n *node) journalFull(tx *stm.Tx) bool {
 	return stats.Local >= limits.LocalMax || stats.LocalBytes+limits.TxBytesMax > limits.BytesMax
 }
 
-func newBlock(tip chain.Tip, entries []mempool.Entry[string], nonce uint64) chain.Block {
+// tryNonces returns a block with the given words, if one of 16 nonces gives it enough work.
+func tryNonces(ctx context.Context, tip chain.Tip, entries []mempool.Entry[string]) (_ chain.Block, found bool) {
 	var list []string
 	for _, e := range entries {
 		list = append(list, e.X)
 	}
 	body := []byte(strings.Join(list, " "))
-	header := chain.NewHeader(chain.Fields{
+	fields := chain.Fields{
 		Slot: tip.Point.Slot + 1, BlockNo: tip.BlockNo + 1, Prev: tip.Point.Hash,
 		BodyHash: chain.HashOf(body), BodySize: uint32(len(body)),
-	}, binary.BigEndian.AppendUint64(nil, nonce))
-	return chain.Block{Header: header, Body: body}
+	}
+	for range 16 {
+		header := chain.NewHeader(fields, binary.BigEndian.AppendUint64(nil, env.Rand(ctx).Uint64()))
+		if checkHeader(header) == nil {
+			return chain.Block{Header: header, Body: body}, true
+		}
+	}
+	return chain.Block{}, false
 }
 
 // add gives a block to the chain, and returns how many words the next one may have. Apply may refuse a
