@@ -38,7 +38,7 @@ func TestLife(t *testing.T) {
 
 func lifeSeeds(t *testing.T) (seeds []uint64) {
 	if *lifeRange == "" {
-		return []uint64{1, 2, 3}
+		return []uint64{1, 4, 6, 7, 18} // guests, a full journal, quiet hours, a large fork, a clock that is set back
 	}
 	text := *lifeRange
 	if !strings.Contains(text, "-") {

@@ -113,8 +113,7 @@ func TestDialledPeerIsReachedBesidePublicOnes(t *testing.T) {
 		}
 		s.Go("hub", func(ctx context.Context) error { return runOn(ctx, out, hub, options{dial: []string{address}}) })
 		_, err = out.await(ctx, `"hello"`)
-		require.NoError(t, err)
-		return nil
+		return err
 	}))
 }
 

@@ -35,6 +35,7 @@ type pair struct {
 
 	relay    *relay.Relay
 	failures error // of our sessions
+	accused  bool  // the peer has reported a violation
 }
 
 // withPair gives both chains the same configuration, and runs a script.
@@ -59,6 +60,7 @@ func (p *pair) connect() {
 	ours := mesh.Config{Network: must(net.Join(p.ctx, "ours", simnet.NodeConfig{})), Sessions: p.relay.Sessions}
 	ours.Tracer = func(_ context.Context, f mesh.Failed) { p.failures = errors.Join(p.failures, f.Err) }
 	theirs := mesh.Config{Network: must(net.Join(p.ctx, "theirs", simnet.NodeConfig{})), Sessions: relay.Blocks(p.scope, p.theirs)}
+	theirs.Tracer = func(_ context.Context, f mesh.Failed) { p.accused = p.accused || isViolation(f.Err) }
 	if p.inbound {
 		theirs.Dial = []string{"ours"}
 	} else {
@@ -93,7 +95,10 @@ func (p *pair) heightAfter(d time.Duration) int {
 	return int(must(stm.Query(p.ctx, p.ours.Tip)).BlockNo)
 }
 
-func (p *pair) blamed() bool { return errors.As(p.failures, new(*p2p.Violation)) }
+func isViolation(err error) bool { return errors.As(err, new(*p2p.Violation)) }
+
+// blamed reports whether either side has blamed the other.
+func (p *pair) blamed() bool { return p.accused || isViolation(p.failures) }
 
 func TestHeaderWaitsForItsSlot(t *testing.T) {
 	withPair(t, chainsel.Config[int]{K: 8}, func(p *pair) {
@@ -181,12 +186,12 @@ func TestHoldsBackOnlyBeforeADeepRollback(t *testing.T) {
 }
 
 func TestForkWithoutRoomNamesTheSetting(t *testing.T) {
-	for staged, height := range map[int64]int{0: 6, 1 << 20: 7} {
-		withPair(t, chainsel.Config[int]{K: 8, VolatileBytesMax: 35_000, StagedBytesMax: staged}, func(p *pair) {
+	for staged, height := range map[int64]int{0: 6, 2 << 20: 7} {
+		withPair(t, chainsel.Config[int]{K: 8, VolatileBytesMax: 700_000, StagedBytesMax: staged}, func(p *pair) {
 			p.extend(p.ours, 6, 0)
-			p.extend(p.theirs, 7, 10_000)
+			p.extend(p.theirs, 7, 200_000)
 			p.connect()
-			assert.Equal(t, height, p.heightAfter(2*time.Second))
+			assert.Equal(t, height, p.heightAfter(10*time.Second))
 			if staged > 0 {
 				assert.NoError(t, p.failures)
 				return
