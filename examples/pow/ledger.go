@@ -4,15 +4,13 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 
 	"github.com/synodkit/synod/chain"
 )
 
-// words is the ledger. A transaction is a word, and the state lists the words so far. A word such as
-// "sale@3" expires after block 3. Only Apply can tell that, since the state has no height.
+// words is the ledger. A transaction is a word, and the state lists the words so far.
 type words struct{}
 
 func (words) Parse(raw []byte) (string, error) {
@@ -33,19 +31,10 @@ func (words) Transactions(b chain.Block) ([][]byte, error) { return bytes.Fields
 
 func (l words) Apply(state []string, b chain.Block) (_ []string, err error) {
 	for _, word := range strings.Fields(string(b.Body)) {
-		if expired(word, b.Header.BlockNo()) {
-			return nil, fmt.Errorf("%q has expired before block %d", word, b.Header.BlockNo())
-		}
 		state, err = l.Check(state, word)
 		if err != nil {
 			return nil, err
 		}
 	}
 	return state, nil
-}
-
-func expired(word string, height chain.BlockNo) bool {
-	_, suffix, _ := strings.Cut(word, "@")
-	last, err := strconv.ParseUint(suffix, 10, 64)
-	return err == nil && uint64(height) > last
 }

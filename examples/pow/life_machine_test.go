@@ -82,13 +82,13 @@ func (w *world) start(ctx context.Context, m *machine) {
 	})
 }
 
-// runNode wires a node as the command does.
+// runNode wires a node as the command does, but with words that can expire.
 func (w *world) runNode(ctx context.Context, s *registry.Scope, m *machine) error {
 	st, err := m.disk.Open(ctx)
 	if err != nil {
 		return err
 	}
-	n, err := start(ctx, s, st)
+	n, err := startWith(ctx, s, st, expiring{})
 	if err != nil {
 		return err
 	}

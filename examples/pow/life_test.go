@@ -150,7 +150,7 @@ func (w *world) episode(ctx context.Context) {
 }
 
 // keepBusy gives a word to each node that has none. So all mine, and the state stays small.
-func (w *world) keepBusy(ctx context.Context, expiring bool) {
+func (w *world) keepBusy(ctx context.Context, expire bool) {
 	for _, m := range w.machines {
 		if m.node == nil {
 			continue
@@ -159,7 +159,7 @@ func (w *world) keepBusy(ctx context.Context, expiring bool) {
 		if pending.Len > 0 {
 			continue
 		}
-		if expiring { // it is late already, or has one or two blocks of time
+		if expire { // it is late already, or has one or two blocks of time
 			last := pending.Tip.BlockNo + chain.BlockNo(w.words%3)
 			_ = m.submit(ctx, fmt.Sprint(w.newWord(0), "@", last))
 		}

@@ -86,7 +86,7 @@ func (n *node) add(ctx context.Context, b chain.Block, fit []mempool.Entry[strin
 		return 0, err
 	case result.Verdict != chainsel.Invalid || len(fit) == 0: // an empty block has no word to blame
 		return min(2*wordsMax, wordBytesMax), nil
-	case len(fit) == 1: // the limit stays low, since the next word may have expired too
+	case len(fit) == 1: // the limit stays low, since Apply may refuse the next word too
 		return 1, n.pool.Reject(ctx, mempool.Rejection{ID: fit[0].ID, Err: result.Err})
 	}
 	return len(fit) / 2, nil

@@ -47,7 +47,7 @@ func simulate(t *testing.T, script func(context.Context, *registry.Scope)) {
 // openSmall returns a node with a K of 8, which does not mine yet.
 func openSmall(ctx context.Context, s *registry.Scope, limits mempool.Limits) *node {
 	st := store.NewMemory()
-	c := must(chainsel.Open(ctx, s, chainsel.Config[[]string]{Ledger: words{}, Store: st, CheckHeader: checkHeader, K: 8}))
+	c := must(chainsel.Open(ctx, s, chainsel.Config[[]string]{Ledger: expiring{}, Store: st, CheckHeader: checkHeader, K: 8}))
 	pool := must(mempool.Open(ctx, s, mempool.Config[[]string, string]{
 		Ledger: words{}, Store: st, Selection: c.Selected, Block: c.Block, K: c.K(), Limits: limits,
 	}))
