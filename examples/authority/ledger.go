@@ -1,6 +1,7 @@
 package authority
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 
@@ -14,7 +15,7 @@ type Account struct{ Balance, Nonce uint64 }
 // State holds the accounts. It is never modified, and the sum of its balances must fit into a uint64.
 type State map[sign.PublicKey]Account
 
-// Payment is valid if its Nonce is that of the sender's account.
+// Payment is valid if its Amount is positive and covered, and its Nonce is that of the sender's account.
 type Payment struct {
 	From, To      sign.PublicKey
 	Amount, Nonce uint64
@@ -45,6 +46,9 @@ func (l ledger) Parse(raw []byte) (Payment, error) {
 	var x signedPayment
 	if err := chain.Unmarshal(raw, &x); err != nil {
 		return Payment{}, err
+	}
+	if x.Payment.Amount == 0 { // or any key could add accounts to the state for nothing
+		return Payment{}, errors.New("payment of nothing")
 	}
 	content, err := chain.Marshal(x.Payment)
 	if err != nil {

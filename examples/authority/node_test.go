@@ -138,6 +138,7 @@ func TestBlockWithABadPaymentIsInvalid(t *testing.T) {
 		"overdrawn":          {must(Sign(genesis, keyOf(0), Payment{From: owner, To: other, Amount: 101}))},
 		"forged":             {must(Sign(genesis, keyOf(1), Payment{From: owner, To: other, Amount: 1}))},
 		"of another network": {must(Sign(newGenesis(time.Unix(1, 0), owner), keyOf(0), Payment{From: owner, To: other, Amount: 1}))},
+		"free":               {must(Sign(genesis, keyOf(1), Payment{From: other, To: owner}))},
 		"malformed":          {toItself[1:]},
 	} {
 		_, err := apply(raws...)
