@@ -141,6 +141,7 @@ func (d *factDriver) open(ctx context.Context, shared *snapshot.Keeper) (*lastin
 	}
 	l.log = decisions.New(decisions.Config{
 		Reader: d.stored, Decode: p.decodeDecision, Keep: uint64(c.Keep), StoreDigests: p.shape.commitsBelowTip(), MayStartEmpty: !p.shape.chained(),
+		StoreRecentTips: shared != nil,
 	}, tips.last)
 	l.report, l.guard = &reporter{config: c, log: l.log, merges: d.traits.Merges}, &voteGuard{config: c, space: space, log: l.log}
 	if err := l.guard.loadAbstention(ctx); err != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
 )
 
 // This file implements Config.SnapshotOnDemand. A peer accepts only a snapshot that several members have
@@ -60,12 +59,6 @@ func (s *snapshotExchange) offerOnDemand(ctx context.Context, k *snapshot.Keeper
 // planOnDemand opens a view for peers if one has asked and the other members will choose this height too.
 func (s *snapshotSchedule) planOnDemand(ctx context.Context) error {
 	height, demand := s.log.Height(), s.state.demand
-	// A shared snapshot names the tip before its own, which a restart may not replay; see loadBefore.
-	if height > s.planned {
-		if err := s.storeRecentTip(ctx); err != nil {
-			return err
-		}
-	}
 	if s.state.busy { // the saver takes one view at a time
 		return nil
 	}
@@ -102,16 +95,6 @@ func (d snapshotDemand) isCommonHeight(height uint64, views int) bool {
 		stride *= demandStride
 	}
 	return height%stride == 0
-}
-
-func (s *snapshotSchedule) storeRecentTip(ctx context.Context) error {
-	raw, err := s.log.Tip().Encode()
-	if err == nil {
-		b := new(store.Batch)
-		b.PutShared(s.saver.space.Key(records.RecentTips, s.log.Height()%2), raw)
-		_, err = s.saver.space.Apply(ctx, b, store.Queued)
-	}
-	return err
 }
 
 // loadBefore finds the tip before the last, if the restart has not replayed that height.

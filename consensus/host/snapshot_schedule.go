@@ -124,8 +124,11 @@ func (s *snapshotSchedule) shortenStride(now time.Time) {
 // The quorum may depend on that member, and the others may have no snapshot in common, since each
 // skips heights while it saves. In a stall they all have the same tip.
 func (s *snapshotSchedule) planRescue(ctx context.Context, height uint64) error {
-	if s.state.busy || !s.canShare() {
+	if s.state.busy {
 		return nil
+	}
+	if err := s.loadBefore(); err != nil || !s.canShare() {
+		return err
 	}
 	needed, err := stm.Query(ctx, func(tx *stm.Tx) bool {
 		latest, _ := s.saver.shared.Latest(tx)

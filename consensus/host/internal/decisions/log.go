@@ -25,6 +25,9 @@ type Config struct {
 	// or a persistent application does not replay.
 	StoreDigests bool
 
+	// StoreRecentTips keeps the tip before the last, which such a restart does not replay either.
+	StoreRecentTips bool
+
 	// MayStartEmpty allows a tip without its decision, as a checkpoint of a DAG leaves it.
 	MayStartEmpty bool
 }
@@ -130,8 +133,15 @@ func (l *Log) Advance(ctx context.Context, d *Decision, after Tip) error {
 	if err != nil {
 		return err
 	}
-	l.tip, l.digests = after, l.digests.Then(after)
 	space, held, b := l.config.Space, &l.held, new(store.Batch)
+	if l.config.StoreRecentTips {
+		before, err := l.tip.Encode()
+		if err != nil {
+			return err
+		}
+		b.PutShared(space.Key(records.RecentTips, l.tip.Height%2), before)
+	}
+	l.tip, l.digests = after, l.digests.Then(after)
 	b.PutShared(space.Key(records.Tip), raw)
 	if l.config.StoreDigests {
 		b.PutShared(space.Key(records.Digests), l.digests.encode())

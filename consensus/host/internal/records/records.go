@@ -13,7 +13,7 @@ const (
 	Genesis         = "/genesis" // the tip before the first height
 	Tip             = "/tip"     // the tip after the last applied decision
 	EpochTips       = "/epoch/"  // height; the tips at which members changed
-	RecentTips      = "/recent/" // height modulo 2; the last two tips, for snapshots on demand
+	RecentTips      = "/recent/" // height modulo 2; the tip before the last, which a shared snapshot names
 	Digests         = "/digests"
 	Decisions       = "/decision/" // height
 	Proofs          = "/proof/"    // height; a decision whose payload the application keeps

@@ -319,7 +319,34 @@ func TestStalledMembersTakeASnapshotInCommon(t *testing.T) {
 	})
 }
 
-// Node 2 cannot take a snapshot at the tip after its restart, so node 1 must keep the one they share.
+// A shared snapshot names the tip before its own, and these restarts replay no height.
+func TestRestartedMembersTakeASnapshotInCommon(t *testing.T) {
+	for name, persistent := range map[string]bool{"persistent": true, "after a requested snapshot": false} {
+		t.Run(name, func(t *testing.T) {
+			var apps [4]streamedApp
+			runStreamed(t, 2, func(node int) consensus.App {
+				if persistent {
+					return persistentStreamedApp{&apps[node]}
+				}
+				apps[node].streamedState = streamedState{}
+				return &apps[node]
+			}, func(ctx context.Context, n *assure.Network) error {
+				if err := errors.Join(n.Stop(ctx, 3), n.Reach(ctx, 5, 0, 1, 2)); err != nil {
+					return err
+				}
+				apps[2].saveTime = 15 * time.Second // it skips the snapshots that node 1 keeps
+				err := errors.Join(n.Reach(ctx, 11, 0, 1, 2), n.Stop(ctx, 0), env.Sleep(ctx, time.Minute))
+				if err == nil && !persistent {
+					replica, _ := stm.Query(ctx, func(tx *stm.Tx) *host.Replica { return n.Replica(tx, 2) }) // it does not wait
+					_, err = replica.Snapshot(ctx)
+				}
+				return errors.Join(err, n.Stop(ctx, 1, 2), n.Start(ctx, 1, 2, 3), n.Reach(ctx, 16, 3))
+			})
+		})
+	}
+}
+
+// Node 2 cannot finish a snapshot at the tip after its restart, so node 1 must keep the one they share.
 func TestSnapshotAtAStalledTipDisplacesNoOther(t *testing.T) {
 	var apps [4]streamedApp
 	runStreamed(t, 4, func(node int) consensus.App { return persistentStreamedApp{&apps[node]} }, func(ctx context.Context, n *assure.Network) error {
