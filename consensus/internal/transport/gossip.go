@@ -62,7 +62,7 @@ func newGossip(config *Config, versions *versionGossip) *gossip {
 		learning: stm.NewVar[*fetchedDecision](nil).Label("transport.learning"),
 		fetched:  map[uint64]*fetchedDecision{},
 	}
-	g.stranded = &strandedWatch{config: config, seen: g.seen, clock: g.clock, effects: g.effects, peers: g.peers}
+	g.stranded = &strandedWatch{config: config, seen: g.seen, clock: g.clock, effects: g.effects, peers: g.peers, catchUp: g.catchUp}
 	return g
 }
 
@@ -141,7 +141,7 @@ func (g *gossip) run(ctx context.Context) error {
 		g.relay.relayFacts(ctx, t.facts)
 		g.jobs.expireJobs() // before the fetches, which ask other peers for what is overdue
 		g.catchUp.fetchDecisions(ctx)
-		g.stranded.review(g.catchUp.nextHeight())
+		g.stranded.review()
 		g.payloadFetcher.fetchPayloads(ctx)
 		g.payloads.announceParts()
 		// These two join what the calls above have queued for a peer, which saves messages of their own.

@@ -18,17 +18,20 @@ type strandedWatch struct {
 	clock   *turnClock
 	effects *turnEffects
 	peers   *peerSet
+	catchUp *catchUp
 
 	pruned   uint64 // the replica's next height while that is pruned, or 0
 	since    time.Time
 	reported uint64
 }
 
-func (w *strandedWatch) review(next uint64) {
+func (w *strandedWatch) review() {
 	if w.config.Stranded == nil {
 		return
 	}
-	if !w.isPruned(next) {
+	next := w.catchUp.nextHeight()
+	fetched := w.catchUp.fetched[next] != nil // the replica is only slow to take it, and has its own reason for that
+	if fetched || !w.isPruned(next) {
 		w.pruned = 0
 	} else if w.pruned != next {
 		w.pruned, w.since = next, w.clock.now

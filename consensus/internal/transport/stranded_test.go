@@ -53,3 +53,21 @@ func TestStrandedTakesAThirdOfTheMembersOrAllOtherPeers(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowReplicaWithTheDecisionAtHandIsNotStranded(t *testing.T) {
+	height := stm.NewVar(uint64(0))
+	p := plan{nodes: 4, tamper: func(i int, f *fake) {
+		switch i {
+		case 0:
+			f.config.Stranded = height.Set
+		case 1, 2:
+			f.config.Gossip = pruningFake{f}
+		}
+	}}
+	simulate(t, p, func(w *world) {
+		w.nodes[0].stalled.Store(w.ctx, true)
+		w.nodes[3].decisions.Store(w.ctx, 100) // it keeps all
+		w.sleep(strandedAfter + 2*repairMax)
+		require.Zero(t, height.Load(w.ctx))
+	})
+}
