@@ -1,8 +1,8 @@
 # The same Go commands as .ci/run, one a target. Nothing here is needed to build,
 # test or contribute: CONTRIBUTING.md gives each command in full.
 
-# The packages whose tests know -long: those that import internal/long.
-LONG = $$(go list -tags wide -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep internal/long | cut -d ' ' -f 1 | grep -v internal/long)
+# The packages whose tests know -long: those that import internal/long, and an example that users copy, which has its own flag.
+LONG = ./examples/broadcast $$(go list -tags wide -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep internal/long | cut -d ' ' -f 1 | grep -v internal/long)
 
 # These flags save compile time: no C code, no debug information, no go vet in go test, and no garbage
 # collection until the compiler is large. .ci/run has the same ones, and so shares the build cache.
