@@ -95,14 +95,15 @@ func (m module) testSimplex() {
 	require.NoError(m.t, os.Remove(filepath.Join(m.dir, "released_test.go")))
 	require.NoError(m.t, os.RemoveAll(filepath.Join(m.dir, "testdata")))
 	m.run("mod", "edit", "-replace", synod+"="+m.clone)
-	m.test("-run", "^Test(Rules|Script|Thresholds)$", ".")
+	m.test(".", "-run", "^Test(Rules|Script|Thresholds)$")
 }
 
 // test puts the module into a workspace with the clone. As a mere requirement, the clone would have a
 // version in its paths under -trimpath, and all its packages would be compiled again.
-func (m module) test(args ...string) {
+func (m module) test(packages string, flags ...string) {
 	m.run("work", "init", m.clone, m.dir)
-	m.run(append([]string{"test", "-vet=off", "-ldflags=-s", "-tags="}, args...)...)
+	m.run("list", "-tags=wide", "-deps", "-test", packages) // the wide tests do not run here, but may import nothing internal
+	m.run(append([]string{"test", "-vet=off", "-ldflags=-s", "-tags=", packages}, flags...)...)
 }
 
 func (m module) run(args ...string) {

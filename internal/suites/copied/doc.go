@@ -12,5 +12,6 @@
 // # Limits
 //
 // The tests run only in the wide form, and run the quick form of each copy's tests. A copy shares a
-// workspace with this module, so it downloads nothing and its go.mod is not tidied.
+// workspace with this module, so its go.mod is not tidied. It may download nothing, and a workspace needs
+// more modules than a build does, so run go mod download first in a fresh clone.
 package copied
