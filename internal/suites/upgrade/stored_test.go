@@ -97,8 +97,11 @@ func testStoredNetwork(t *testing.T, protocol string, staking bool, killed int) 
 }
 
 // continues reports whether a stored network also makes new blocks. Of the recordings, that is one for
-// each shape and for each switch of rules, or all with -long.
+// each shape and for each switch of rules, or all with -long, or none with -short.
 func continues(protocol string, staking bool) bool {
+	if testing.Short() && source.From != "" {
+		return false
+	}
 	r := releases[*commit]
 	return runsAllVariants() || long.On() || staking == r.staking && listed(r.shapes+" "+r.outdatedRules, protocol)
 }
