@@ -227,7 +227,10 @@ func TestSlowReader(t *testing.T) {
 					return n, nil
 				}))
 			}
-			grows(t, ctx, started, streams-started.Load(ctx))
+			require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+				tx.Check(started.Get(tx) == streams)
+				return nil
+			}))
 			for range 50 {
 				write(t, sg, "served")
 				read(t, sv, "served")
