@@ -3,13 +3,18 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
 	"github.com/synodkit/synod/chain"
+	chainledger "github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -36,4 +41,88 @@ func TestCommandLetsNoWordExpire(t *testing.T) {
 		addAll(ctx, n, solve(must(stm.Query(ctx, n.chain.Tip)), 1, []byte("sale@0")))
 		assert.Equal(t, []string{"sale@0"}, must(stm.Query(ctx, n.chain.Selection)).State)
 	})
+}
+
+// The pool is as a deep rollback leaves it, with expired words between the others.
+func TestExpiredWordsCostNoWork(t *testing.T) {
+	simulate(t, func(ctx context.Context, s *registry.Scope) {
+		const late = 200
+		n := openSmall(ctx, s, mempool.Limits{})
+		var log strings.Builder
+		n.log = &log
+		for i := range late {
+			must(n.pool.Submit(ctx, fmt.Append(nil, i, "@0")))
+			must(n.pool.Submit(ctx, fmt.Append(nil, "w", i)))
+		}
+		s.Go("mine", n.mine)
+		assert.NoError(t, env.Sleep(ctx, 20*time.Second))
+		assert.Len(t, must(stm.Query(ctx, n.chain.Selection)).State, late)
+		assert.Zero(t, must(stm.Query(ctx, n.chain.Stats)).Invalid)
+		assert.Equal(t, mempool.Refused, stageOf(ctx, n, "0@0"))
+		assert.Equal(t, late, strings.Count(log.String(), "the miner rejects"))
+		assert.Contains(t, log.String(), `"0@0" has expired`)
+	})
+}
+
+func TestExpiredWordsNeitherCauseNorDelayEmptyBlocks(t *testing.T) {
+	for localMax, height := range map[int]chain.BlockNo{1: 8, 2: 0} { // one word fills the first journal
+		simulate(t, func(ctx context.Context, s *registry.Scope) {
+			n := openSmall(ctx, s, mempool.Limits{LocalMax: localMax})
+			must(n.pool.Submit(ctx, []byte("own@0")))
+			s.Go("mine", n.mine)
+			for i := range 100 {
+				assert.NoError(t, n.pool.Offer(ctx, fmt.Append(nil, i, "@0")))
+				assert.NoError(t, env.Sleep(ctx, time.Second/2))
+			}
+			assert.Equal(t, height, must(stm.Query(ctx, n.chain.Tip)).BlockNo)
+		})
+	}
+}
+
+// checksWork refuses every block without work, as a ledger might whose state has the difficulty.
+type checksWork struct{ expiring }
+
+func (l checksWork) Apply(state []string, b chain.Block) ([]string, error) {
+	if err := checkHeader(b.Header); err != nil {
+		return nil, err
+	}
+	return l.expiring.Apply(state, b)
+}
+
+// needy takes a word such as "b<a" only after the word "a". Its disk fails on the word "unlucky".
+type needy struct{ expiring }
+
+func (l needy) Check(state []string, word string) ([]string, error) {
+	if _, needed, found := strings.Cut(word, "<"); found && !slices.Contains(state, needed) {
+		return nil, fmt.Errorf("%q is missing", needed)
+	}
+	return l.expiring.Check(state, word)
+}
+
+func (l needy) Apply(state []string, b chain.Block) (_ []string, err error) {
+	if string(b.Body) == "unlucky" {
+		return nil, chainledger.ErrLocal
+	}
+	if _, err := l.expiring.Apply(state, b); err != nil {
+		return nil, err
+	}
+	for _, word := range strings.Fields(string(b.Body)) {
+		state, err = l.Check(state, word)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return state, nil
+}
+
+func TestScreenBlamesOnlyTheRefusedWord(t *testing.T) {
+	var fit []mempool.Entry[string]
+	for _, word := range []string{"a", "late@0", "b<a", "c<late@0", "unlucky"} {
+		fit = append(fit, mempool.Entry[string]{ID: chain.HashOf([]byte(word)), X: word})
+	}
+	passed, refused := (&node{ledger: needy{}}).screen(chain.Tip{}, nil, fit)
+	assert.Equal(t, []mempool.Entry[string]{fit[0], fit[2], fit[4]}, passed)
+	if assert.Len(t, refused, 1) {
+		assert.Equal(t, fit[1].ID, refused[0].ID)
+	}
 }

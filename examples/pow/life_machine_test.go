@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -88,7 +89,7 @@ func (w *world) runNode(ctx context.Context, s *registry.Scope, m *machine) erro
 	if err != nil {
 		return err
 	}
-	n, err := startWith(ctx, s, st, expiring{})
+	n, err := startWith(ctx, s, st, expiring{}, io.Discard)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -52,7 +53,7 @@ func openSmall(ctx context.Context, s *registry.Scope, limits mempool.Limits) *n
 		Ledger: words{}, Store: st, Selection: c.Selected, Block: c.Block, K: c.K(), Limits: limits,
 	}))
 	blocks := relay.New(s, c, relay.Config{})
-	return &node{c, pool, blocks, blocks.Sessions}
+	return &node{c, pool, blocks, blocks.Sessions, expiring{}, io.Discard}
 }
 
 // solve returns count blocks after tip that have the same body.
@@ -78,10 +79,12 @@ func stageOf(ctx context.Context, n *node, word string) mempool.Stage {
 	return must(stm.Query(ctx, func(tx *stm.Tx) mempool.Stage { return n.pool.Status(tx, chain.HashOf([]byte(word))).Stage }))
 }
 
-func TestExpiredWordsCostOneBlockEach(t *testing.T) {
+func TestHalvingFindsWhatScreenCannot(t *testing.T) {
 	simulate(t, func(ctx context.Context, s *registry.Scope) {
 		const late = 32
 		n := openSmall(ctx, s, mempool.Limits{})
+		var log strings.Builder
+		n.ledger, n.log = checksWork{}, &log
 		must(n.pool.Submit(ctx, []byte("timely@1")))
 		for i := range late {
 			must(n.pool.Submit(ctx, fmt.Append(nil, i, "@0")))
@@ -94,6 +97,7 @@ func TestExpiredWordsCostOneBlockEach(t *testing.T) {
 		at := must(stm.Query(ctx, n.chain.Selection))
 		assert.Len(t, at.State, 101)
 		assert.Equal(t, mempool.Refused, stageOf(ctx, n, "0@0"))
+		assert.Equal(t, late, strings.Count(log.String(), "the miner rejects"))
 		assert.LessOrEqual(t, must(stm.Query(ctx, n.chain.Stats)).Invalid, uint64(late+10))
 		assert.LessOrEqual(t, at.Tip().BlockNo, chain.BlockNo(10), "blocks must grow again")
 	})
