@@ -87,7 +87,7 @@ func (w *world) agreed(tx *stm.Tx) error {
 		included[nameOf(word)] = true
 	}
 	for _, m := range w.machines {
-		if err := w.keepsPromises(tx, m, included); err != nil {
+		if err := m.keepsPromises(tx, included); err != nil {
 			return err
 		}
 	}
@@ -95,7 +95,7 @@ func (w *world) agreed(tx *stm.Tx) error {
 }
 
 // keepsPromises demands that a node's words are included and not called refused, and that it bans no correct node.
-func (w *world) keepsPromises(tx *stm.Tx, m *machine, included map[string]bool) error {
+func (m *machine) keepsPromises(tx *stm.Tx, included map[string]bool) error {
 	for _, word := range m.accepted {
 		if !included[word.name] {
 			return fmt.Errorf("the chain lacks %s, which %s has accepted", word.name, m.Name())
@@ -104,10 +104,8 @@ func (w *world) keepsPromises(tx *stm.Tx, m *machine, included map[string]bool) 
 			return fmt.Errorf("%s calls %s refused, which is on the chain", m.Name(), word.name)
 		}
 	}
-	for _, peer := range w.machines {
-		if m.scores.Refused(tx, peer.id()) {
-			return fmt.Errorf("%s bans %s", m.Name(), peer.Name())
-		}
+	if bans := m.bans.Get(tx); len(bans) > 0 {
+		return fmt.Errorf("%s bans %s", m.Name(), bans)
 	}
 	return nil
 }

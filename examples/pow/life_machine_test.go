@@ -19,6 +19,7 @@ import (
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/sim/simnode"
+	"github.com/synodkit/synod/stm"
 )
 
 // machine runs one node of TestLife.
@@ -29,6 +30,7 @@ type machine struct {
 	habits   map[string]string // of a guest, by protocol; nil for a correct node
 	node     *node             // nil while it is down
 	scores   *peers.Ledger
+	bans     stm.Var[[]p2p.PeerID] // the correct nodes that scores refuses
 	accepted []acceptedWord
 	said     error // the last failure of a session, except for resets
 }
@@ -101,8 +103,30 @@ func (w *world) runNode(ctx context.Context, s *registry.Scope, m *machine) erro
 	config := mesh.Config{Network: network, Sessions: withHabits(n.sessions, m.habits), Dial: m.dial, UnsupportedPause: time.Minute}
 	if m.habits == nil {
 		config.Scores, config.Tracer = judge{m.scores, w, m}, m.trace
+		s.Go("bans", func(ctx context.Context) error { return w.watchBans(ctx, m) })
 	}
 	return mesh.Run(ctx, config)
+}
+
+// watchBans keeps m.bans up to date. It runs on m, since a ban ends by that machine's clock. By the clock
+// of the checks, one that began while m was an hour ahead would seem to last an hour longer.
+func (w *world) watchBans(ctx context.Context, m *machine) error {
+	for {
+		err := stm.Do(ctx, func(tx *stm.Tx) error {
+			var bans []p2p.PeerID
+			for _, peer := range w.machines {
+				if m.scores.Refused(tx, peer.id()) {
+					bans = append(bans, peer.id())
+				}
+			}
+			tx.Check(!slices.Equal(bans, m.bans.Get(tx)))
+			m.bans.Set(tx, bans)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
 }
 
 func (w *world) takeDown(ctx context.Context, m *machine, how string) {
