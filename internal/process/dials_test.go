@@ -116,3 +116,9 @@ func TestPartitionIsNotCalledABan(t *testing.T) {
 		require.Contains(t, process.CheckFailures(failures).Cause, "("+c.cause+")")
 	}
 }
+
+// A container engine gives a stopped peer's IP address to the next node that starts.
+func TestWrongPeerMayOnlyBeStopped(t *testing.T) {
+	found := process.CheckFailures([]process.Failure{{Address: "/dns4/node1/tcp/7600", Err: libp2p.ErrWrongPeer}})
+	require.Regexp(t, "^start the peer.*otherwise correct the peer ID", found.Remedy)
+}

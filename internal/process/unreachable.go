@@ -43,7 +43,9 @@ type failureKind struct {
 // failureKinds has the more specific ones first.
 func failureKinds() []failureKind {
 	return []failureKind{
-		{[]string{"another peer answered"}, "wrong peer ID", "correct the peer ID in the address, or the host and port"},
+		{[]string{"another peer answered"}, "wrong peer ID",
+			"start the peer if it is down, since another node may have got its last IP address; " +
+				"otherwise correct the peer ID in the address, or the host and port"},
 		{[]string{ErrBanned.Error()}, "banned by this node", "look for the peer's violations in this node's log, and repair the peer; a ban ends by itself, or with the command bans --lift"},
 		{[]string{errCutOff.Error()}, "cut off by this node", "end the test's partition or pause, or check the program's own filter of peers; if a ban has just ended, wait"},
 		{[]string{"another cluster"}, "other genesis or protocol", "give both the same genesis and protocol, unless the peer is still starting"},
