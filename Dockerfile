@@ -9,6 +9,8 @@ COPY go.mod go.sum ./
 RUN grep -q '=> *"\?[./]' go.mod || go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -o /synod "$MAIN"
+# Some commands need a temporary directory. Only a copy of its parent keeps the mode.
+RUN mkdir -p -m 1777 /empty/tmp
 # Collects the licence notices of Go, and of each linked package up to the root of its module.
 RUN set -e; out=/licenses; mkdir -p "$out/go"; cp "$(go env GOROOT)/LICENSE" "$out/go"; \
     packages=$(CGO_ENABLED=0 go list -deps -f '{{with .Module}}{{.Path}} {{$.ImportPath}} {{$.Dir}}{{end}}' "$MAIN"); \
@@ -23,6 +25,7 @@ RUN set -e; out=/licenses; mkdir -p "$out/go"; cp "$(go env GOROOT)/LICENSE" "$o
     done
 
 FROM scratch
+COPY --from=build /empty /
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /licenses /licenses
 COPY --from=build /synod /synod

@@ -116,6 +116,21 @@ func TestDockerfileBuildsTheDefaultImage(t *testing.T) {
 	require.Contains(t, string(file), "ARG MAIN=./examples/testnet\n")
 }
 
+// The image begins empty, and init --genesis-data and up --kill-restart need a temporary directory as any user.
+func TestImageHasATemporaryDirectory(t *testing.T) {
+	file, err := os.ReadFile("../../Dockerfile")
+	require.NoError(t, err)
+	require.Regexp(t, `(?s)\nRUN mkdir -p -m 1777 /empty/tmp\n.*\nFROM scratch\nCOPY --from=build /empty /\n`, string(file))
+}
+
+// Scripts name the containers of released programs.
+func TestOnlyNewProjectsRenameTheirContainers(t *testing.T) {
+	require.False(t, program().Defaults.UniqueComposeName)
+	source, err := os.ReadFile("starter/main.go")
+	require.NoError(t, err)
+	require.Contains(t, string(source), ".Defaults.UniqueComposeName = true")
+}
+
 func TestInvalidDefaults(t *testing.T) {
 	for cause, change := range map[string]func(*ledger){
 		`Defaults.Consensus: unknown consensus protocol "paxos"`: func(l *ledger) { l.Defaults.Consensus = "paxos" },

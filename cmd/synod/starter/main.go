@@ -10,5 +10,7 @@ import (
 // Without recommended.Apply, the chain would ignore its stake, and its signer would serve old copies of a node.
 func main() {
 	app := ledger.App()
-	testnet.Main(recommended.Apply(app.SpecFrom(app.Version)))
+	program := recommended.Apply(app.SpecFrom(app.Version))
+	program.Defaults.UniqueComposeName = true // or one network's containers could replace another's
+	testnet.Main(program)
 }

@@ -28,6 +28,8 @@ type initOptions struct {
 	seed   uint64
 	json   bool
 	deploy deployOptions
+
+	unnamedProject bool // --deploy compose without --name
 }
 
 func (p *program) newInit() *cobra.Command {
@@ -42,6 +44,7 @@ func (p *program) newInit() *cobra.Command {
 			if cmd.Flags().Changed("seed") {
 				o.params.Seed = &o.seed
 			}
+			o.unnamedProject = o.deploy.Target == Compose && !cmd.Flags().Changed("name")
 			o.params.Start = env.Now(cmd.Context())
 			o.params = p.app.Params(o.params, options())
 			if err := p.app.CheckNewRetain(cmd.Context(), o.params); err != nil {
@@ -59,6 +62,10 @@ func (p *program) newInit() *cobra.Command {
 	if defaults.Consensus == "" {
 		consensusHelp += " (default: chosen when the nodes first start)"
 	}
+	nameHelp := "with --deploy: name of the project and prefix of its objects"
+	if defaults.UniqueComposeName {
+		nameHelp += "; compose adds the start of the genesis hash to the default"
+	}
 	f := cmd.Flags()
 	tuningFlags(f, &o.params.Tuning)
 	f.StringVar(&o.out, "out", p.app.Network(), "directory to write; nothing in it is ever overwritten")
@@ -74,7 +81,7 @@ func (p *program) newInit() *cobra.Command {
 	f.Uint64Var(&o.seed, "seed", 0, "derive all keys from this number: for experiments only (default: random keys)")
 	f.BoolVar(&o.json, "json", false, "print a JSON object instead of a line")
 	f.StringVar(&o.deploy.Target, "deploy", "", "also write a deployment file: compose or kubernetes")
-	f.StringVar(&o.deploy.Name, "name", deployNameDefault, "with --deploy: name of the project and prefix of its objects")
+	f.StringVar(&o.deploy.Name, "name", deployNameDefault, nameHelp)
 	f.StringVar(&o.deploy.Image, "image", cmp.Or(defaults.Image, deployImageDefault), "with --deploy: container image of this program")
 	cmd.MarkFlagsMutuallyExclusive("deploy", "hosts")
 	p.stateFlag(cmd, &o.params.From)
@@ -105,6 +112,10 @@ func (p *program) initialise(ctx context.Context, o initOptions, launch folder.L
 	p.warnOfWeights(o.params, h.Genesis)
 	if o.deploy.Target == "kubernetes" && o.params.From.File != "" {
 		p.warn("a manifest cannot carry the state: no pod makes a block until you mount %s at /node/%s", o.params.From.File, home.StateFile)
+	}
+	if o.unnamedProject && !p.app.Defaults.UniqueComposeName {
+		p.warn("the Compose project has the default name %s, so it would replace the containers of any other network with that name on the same host: "+
+			"give each network its own --name, or change name in %s before its first start", o.deploy.Name, manifest)
 	}
 	if seed, ok := h.Seed(); ok {
 		p.warn("keys are derived from --seed %s and are no secret", seed)
@@ -176,6 +187,9 @@ func (p *program) create(ctx context.Context, o initOptions, launch folder.Launc
 		}
 	}
 	if h, err = home.Create(o.out, params); err == nil && o.deploy.Target != "" {
+		if o.unnamedProject && p.app.Defaults.UniqueComposeName {
+			o.deploy.Name += "-" + h.Genesis.Hash().String()[:8]
+		}
 		manifest, err = o.deploy.Write(h, params, params.Nodes-app.Minority(protocol, params.Nodes))
 	}
 	return h, manifest, err

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/base64"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
 )
 
@@ -82,4 +84,33 @@ func TestManifestsAreAppliedOnTheServer(t *testing.T) {
 	first, _, _ := strings.Cut(fileText(t, filepath.Join(dir, "kubernetes.yaml")), "\n")
 	require.Contains(t, first, "kubectl apply --server-side -f")
 	require.Contains(t, mustRun(t, "add-node", "--home", dir), "kubectl apply --server-side -f")
+}
+
+func TestDefaultNameOfAComposeProject(t *testing.T) {
+	for _, c := range []struct {
+		unique      bool
+		flags, name string
+		warns       bool
+	}{
+		{false, "compose", "synod", true},
+		{false, "compose --name synod", "synod", false},
+		{false, "kubernetes", "synod", false},
+		{true, "compose", "synod-HASH", false},
+		{true, "compose --name synod", "synod", false},
+		{true, "kubernetes", "synod", false},
+	} {
+		program := *cointest.App()
+		program.Defaults.UniqueComposeName = c.unique
+		dir := t.TempDir()
+		var warnings strings.Builder
+		args := append([]string{"init", "--out", dir, "--nodes", "1", "--deploy"}, strings.Fields(c.flags)...)
+		require.NoError(t, Run(t.Context(), &program, args, io.Discard, &warnings))
+		g, err := home.ReadGenesis(dir)
+		require.NoError(t, err)
+		d, err := readDeployment(dir)
+		require.NoError(t, err)
+		name := strings.Replace(c.name, "HASH", g.Hash().String()[:8], 1)
+		require.Contains(t, string(d.text), `name: "`+name+`"`, c)
+		require.Equal(t, c.warns, strings.Contains(warnings.String(), "its own --name"), c)
+	}
 }

@@ -10,6 +10,10 @@ type Defaults struct {
 	InitNodes int
 	// Image is the container image in the files of init --deploy. The default is "synod-testnet:local".
 	Image string
+	// UniqueComposeName ends the default name of a Compose project in eight digits of the genesis hash, so that a
+	// second network does not replace the containers of the first. Otherwise that name is "synod", and init warns.
+	// Package recommended leaves it alone, since scripts may name the containers.
+	UniqueComposeName bool
 	// ProtocolOptions replaces defaults of Ledger.Options for a new network that names one of these protocols.
 	ProtocolOptions map[string]Args
 	// Variants maps a protocol to the safer variant that a new stored network gets in its place: see
