@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +24,7 @@ checkpoint of each store. Nodes may be running. A node in the copy refuses to st
 "store restore" has given it a store, so that it cannot sign twice by accident.
 
 A key that a signer holds is not in its node's backup: give the signer's directory as --home.
+A deployment file gets the ending .saved, so that the copy cannot replace the containers that run.
 The journal of named payments, payment-journal/, is left out, since an old copy of it would pay twice.`
 
 // checkpointFile is the name of the checkpoint in a node's backup.
@@ -52,7 +54,8 @@ func (o backupOptions) backup(ctx context.Context) error {
 	if _, err := os.Lstat(out); err == nil {
 		return fmt.Errorf("--out: %s exists already", out)
 	}
-	if _, err := home.ReadGenesis(o.home); err != nil {
+	g, err := home.ReadGenesis(o.home)
+	if err != nil {
 		return fmt.Errorf("--home: %w", err)
 	}
 	partial, err := os.MkdirTemp(filepath.Dir(out), ".new-*")
@@ -64,8 +67,11 @@ func (o backupOptions) backup(ctx context.Context) error {
 		o.rows = new([][]string)
 	}
 	save := o.backupNetwork
+	var lacking []string
 	if home.IsNode(o.home) {
 		save = o.backupNode
+	} else {
+		lacking = nodesWithoutFolder(o.home, g)
 	}
 	if err := save(ctx, partial); err != nil {
 		return err
@@ -76,10 +82,16 @@ func (o backupOptions) backup(ctx context.Context) error {
 	if !home.IsNode(o.home) {
 		o.warnOfJournal()
 	}
+	outcome := "is complete"
+	if len(lacking) > 0 { // no error, since the operator may save those nodes where they run
+		names := strings.Join(lacking, ", ")
+		outcome = "lacks " + names
+		o.warn("this backup lacks the keys and the store of %s, for which %s has no folder: also run backup with each such node's folder as --home", names, o.home)
+	}
 	o.progress.End()
 	if o.rows != nil {
 		var page display.Page
-		page.Line("The backup is complete. It holds private keys.")
+		page.Line("The backup %s. It holds private keys.", outcome)
 		page.Whole("Location", out)
 		if len(*o.rows) > 0 { // a signer's directory has no node
 			page.Blank()
@@ -99,6 +111,7 @@ func (o backupOptions) backupNetwork(ctx context.Context, to string) error {
 	if err := cmp.Or(err, home.CopyAccounts(to, o.home)); err != nil {
 		return err
 	}
+	o.saveDeployments(to)
 	for _, o.home = range folders {
 		if err := o.backupNode(ctx, filepath.Join(to, filepath.Base(o.home))); err != nil {
 			return fmt.Errorf("%s: %w", o.home, err)

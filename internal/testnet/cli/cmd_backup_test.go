@@ -69,3 +69,45 @@ func TestBackupsHoldAllKeysOfAnOperator(t *testing.T) {
 		require.Equal(t, from == nodeDir, strings.Contains(stderr, "a signer holds its validator key"), stderr)
 	}
 }
+
+func TestBackupHoldsTheDeploymentUnderAnotherName(t *testing.T) {
+	for _, target := range []string{Compose, Kubernetes} {
+		dir, _ := initFolders(t, 1, "--deploy", target)
+		file := target + ".yaml"
+		for _, text := range []string{fileText(t, dir, file) + "# my edit\n", "services: {{ no YAML"} {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
+			saved := filepath.Join(t.TempDir(), "saved")
+			mustRun(t, "backup", "--home", dir, "--out", saved)
+			require.Equal(t, text, fileText(t, saved, file+".saved"))
+			require.NoFileExists(t, filepath.Join(saved, file))
+		}
+	}
+}
+
+func TestBackupNamesTheNodesThatItLacks(t *testing.T) {
+	backUp := func(dir string) (stdout, stderr string) {
+		status, stdout, stderr := command(t.Context(), "backup", "--home", dir, "--out", filepath.Join(t.TempDir(), "saved"))
+		require.Zero(t, status, stderr)
+		return stdout, stderr
+	}
+	composed, _ := initFolders(t, 2, "--deploy", Compose)
+	mustRun(t, "add-node", "--home", composed)
+	plain, _ := initFolders(t, 2)
+	for dir, moved := range map[string]string{composed: "node2", plain: "node1"} {
+		t.Setenv("SYNOD_OUTPUT", "")
+		_, warnings := backUp(dir)
+		require.Empty(t, warnings)
+
+		require.NoError(t, os.RemoveAll(filepath.Join(dir, moved)))
+		piped, warnings := backUp(dir)
+		require.Contains(t, warnings, "lacks the keys and the store of "+moved+", for")
+		require.Contains(t, piped, "is complete. It holds private keys.\n", "scripts wait for this line")
+
+		t.Setenv("SYNOD_OUTPUT", "terminal")
+		page, _ := backUp(dir)
+		require.Contains(t, page, "The backup lacks "+moved+".")
+	}
+	require.NoError(t, os.RemoveAll(filepath.Join(plain, "node0")))
+	_, warnings := backUp(plain)
+	require.Empty(t, warnings, "a wallet has no nodes")
+}

@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/testnet/home"
+)
+
+// savedSuffix hides a deployment file from Compose, which would let the backup replace the containers that run.
+const savedSuffix = ".saved"
+
+// saveDeployments copies the deployment files of a network, which no command writes again. A failure is only a
+// warning, since the keys and the stores matter more.
+func (o backupOptions) saveDeployments(to string) {
+	for _, target := range []string{Compose, Kubernetes} {
+		name := target + ".yaml"
+		text, err := os.ReadFile(filepath.Join(o.home, name))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err == nil {
+			err = writePrivate(filepath.Join(to, name+savedSuffix), text)
+		}
+		if err != nil {
+			o.warn("this backup lacks %s: %v", name, err)
+		}
+	}
+}
+
+// nodesWithoutFolder returns the names of the nodes that have left a network's directory, as for a named volume
+// or another machine. It knows them from the deployment file and the genesis.
+func nodesWithoutFolder(dir string, g chain.Genesis) []string {
+	var present, expected, validators []string
+	folders, _ := home.NodeDirs(dir) // the backup reports the errors of these two calls
+	for _, folder := range folders {
+		c, _ := home.ReadConfig(folder)
+		present = append(present, filepath.Base(folder), c.Name)
+	}
+	if d, _ := readDeployment(dir); d != nil { // a mistake in that file must not prevent a backup
+		expected = slices.Collect(maps.Keys(d.ports))
+	}
+	for i := range g.Keys {
+		validators = append(validators, home.NodeName(i))
+	}
+	isPresent := func(name string) bool { return slices.Contains(present, name) }
+	if slices.ContainsFunc(validators, isPresent) { // a wallet or a signer's directory has never held any
+		expected = append(expected, validators...)
+	}
+	slices.Sort(expected)
+	return slices.DeleteFunc(slices.Compact(expected), isPresent)
+}
