@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -66,6 +68,25 @@ func WithWayOut(err error, a *app.App, at Place) error {
 		return fmt.Errorf("%w; put back the db/ that the node last ran with%s%s%s", err, where, otherwise, advice)
 	}
 	return err
+}
+
+// WithUser adds the process's user and the remedies to an error that denies access to a file. A container has
+// no shell in which to look that user up, and even its root is refused without capabilities.
+func WithUser(err error) error {
+	user := os.Getuid()
+	if user < 0 || !deniesFile(err) { // Windows has no such number
+		return err
+	}
+	return fmt.Errorf("%w; this process runs as user %d: make that user the owner of the files, with access to them, "+
+		"or change the user of the service or container", err, user)
+}
+
+func deniesFile(err error) bool {
+	if mistake, ok := errors.AsType[*home.ConfigError](err); ok { // it keeps only the text of a key file's error
+		return strings.Contains(mistake.Problem, fs.ErrPermission.Error())
+	}
+	onFile, ok := errors.AsType[*fs.PathError](err) // a privileged port has another remedy
+	return ok && errors.Is(onFile, fs.ErrPermission)
 }
 
 // wayBack says what to do if a node's store is gone for good, and whether that is to restore it.
