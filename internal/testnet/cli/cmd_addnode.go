@@ -3,7 +3,9 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 
@@ -91,6 +93,9 @@ func (p *program) addNode(cmd *cobra.Command, dir, url string, c home.NodeConfig
 	n, err := home.AddNode(dir, c, a)
 	if err != nil {
 		return added{}, err
+	}
+	if _, err := home.AccountNames(dir); errors.Is(err, fs.ErrNotExist) { // as after genesis assemble, whose directory is for anybody
+		p.warn("%s holds the node's private keys, so give %s to nobody from now on", n.Dir, dir)
 	}
 	result := added{
 		Name: n.Config.Name, Home: n.Dir, HTTP: "http://" + n.Config.HTTP, Account: p.app.Address(n.Keys.Leader.Public()),

@@ -99,7 +99,9 @@ func (p *program) newGenesisAssemble() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		params, cleanUp, err := p.launch(options(), data).Params(cmd.Context(), params)
+		launch := p.launch(options(), data)
+		launch.Owners = folder.Owners{}
+		params, cleanUp, err := launch.Params(cmd.Context(), params)
 		if err != nil {
 			return err
 		}
@@ -108,6 +110,9 @@ func (p *program) newGenesisAssemble() *cobra.Command {
 		g, err := home.Assemble(*out, files, params)
 		if err == nil {
 			p.warnOfWeights(params, g)
+			if data.Path != "" || params.From.File == "" { // the owners of an exported state cannot be chosen
+				warnOfOwners(p, launch.Owners, data.Path)
+			}
 			_, err = fmt.Fprintf(p.stdout, "%sSend %s to every operator.\n", genesisText(g, params.Consensus), *out)
 		}
 		return err
@@ -126,22 +131,39 @@ func (p *program) newGenesisInstall() *cobra.Command {
 	reachFlags(f, &c.Reach)
 	_ = cmd.MarkFlagRequired("home")
 	cmd.RunE = func(*cobra.Command, []string) error {
-		if err := home.CheckNetwork(*from, p.app.Network()); err != nil {
+		if err := cmp.Or(home.CheckNetwork(*from, p.app.Network()), checkNoOtherGenesis(*dir, *from)); err != nil {
 			return err
 		}
+		launch := p.launch(nil, folder.GenesisData{Step: genesisStep(p, cmd)})
+		launch.Owners = folder.Owners{}
 		n, err := home.Install(*dir, *from, c, func(g chain.Genesis, c home.NodeConfig) error {
 			if err := cmp.Or(p.checkAssembled(cmd.Context(), g, c), p.checkSigner(g, c)); err != nil {
 				return err
 			}
-			return p.launch(nil, folder.GenesisData{Step: genesisStep(p, cmd)}).Try(cmd.Context(), g, filepath.Join(*from, home.StateFile))
+			return launch.Try(cmd.Context(), g, filepath.Join(*from, home.StateFile))
 		})
-		if err == nil {
-			_, err = fmt.Fprintf(p.stdout, "%sThis is %s. Compare the first line with the other operators, then start it with\n  %s\n",
-				genesisText(n.Genesis, n.Config.Consensus), n.Config.Name, up.CommandLine("node", "--home", up.Absolute(n.Dir)))
+		if err != nil {
+			return err
 		}
+		_, err = fmt.Fprintf(p.stdout, "%sThis is %s. Compare the first line with the other operators, then start it with\n  %s\n",
+			genesisText(n.Genesis, n.Config.Consensus), n.Config.Name, up.CommandLine("node", "--home", up.Absolute(n.Dir)))
+		informOfOwner(p, launch.Owners, n)
 		return err
 	}
 	return cmd
+}
+
+// checkNoOtherGenesis refuses a folder that was completed for another genesis, such as a draft. The remedy is not
+// another install, which fails once the key is at a signer, and in a folder of init or add-node.
+func checkNoOtherGenesis(dir, from string) error {
+	c, configErr := home.ReadConfig(dir)
+	g, genesisErr := home.ReadGenesis(from)
+	if configErr != nil || genesisErr != nil || c.Genesis == g.Hash() { // home.Install reports the errors that matter
+		return nil
+	}
+	return fmt.Errorf("%s was completed for the genesis %v, but %s has %v: to change it, copy %s to the folder and to its signer, "+
+		"and write the new hash into the field genesis of %s; if the node has run, also move db/ aside, and use store restore if it has a voting key",
+		dir, c.Genesis, from, g.Hash(), filepath.Join(from, home.GenesisFile), filepath.Join(dir, home.ConfigFile))
 }
 
 // checkSentries refuses sentries under a protocol that would never make a block behind them.

@@ -4,12 +4,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testport"
 )
@@ -101,4 +103,53 @@ func TestInstallRefusesASignerThatTheProtocolCannotUse(t *testing.T) {
 		failsEarly(t, "cannot use an external signer", withSigner...)
 		mustRun(t, install...)
 	}
+}
+
+// The operator follows the advice, also after the key has gone to a signer.
+func TestFolderOfADraftGenesisNamesItsRepair(t *testing.T) {
+	dirs, files := prepared(t, "1")
+	dir := dirs[0]
+	draft := t.TempDir()
+	final := t.TempDir()
+	mustRun(t, assembling(draft, files[0], "--start-time", "2030-01-01T00:00:00Z")...)
+	mustRun(t, assembling(final, files[0], "--start-time", "2030-01-02T00:00:00Z")...)
+	for range 2 {
+		mustRun(t, "genesis", "install", "--home", dir, "--from", draft, "--signer", "/signer.sock")
+	}
+	require.NoError(t, os.Remove(filepath.Join(dir, home.LeaderFile)))
+
+	config := filepath.Join(dir, home.ConfigFile)
+	advice := failsEarly(t, "the field genesis of "+config, "genesis", "install", "--home", dir, "--from", final)
+	hashes := regexp.MustCompile(`[0-9a-f]{64}`).FindAllString(advice, -1)
+	require.Len(t, hashes, 2)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, home.GenesisFile), []byte(fileText(t, final, home.GenesisFile)), 0o644))
+	require.NoError(t, os.WriteFile(config, []byte(strings.Replace(fileText(t, config), hashes[0], hashes[1], 1)), 0o644))
+	_, err := home.LoadNode(dir)
+	require.NoError(t, err)
+}
+
+func TestAddNodeWarnsOfKeysInAPublicDirectory(t *testing.T) {
+	_, files := prepared(t, "1")
+	public := t.TempDir()
+	mustRun(t, assembling(public, files...)...)
+	private, _ := initFolders(t, 1)
+	for _, dir := range []string{public, public, private} {
+		status, _, stderr := command(t.Context(), "add-node", "--home", dir)
+		require.Zero(t, status, stderr)
+		require.Equal(t, dir == public, strings.Contains(stderr, "private keys"), stderr)
+	}
+}
+
+func TestWalletKnowsTheValidatorsOfItsGenesis(t *testing.T) {
+	dirs, files := prepared(t, "1", "1")
+	wallet := t.TempDir()
+	mustRun(t, assembling(wallet, files...)...)
+	mustRun(t, "keys", "new", "owner", "--home", wallet)
+	key, err := home.ReadKey(filepath.Join(dirs[1], home.LeaderFile))
+	require.NoError(t, err)
+	signing := func(to string) []string {
+		return []string{"tx", "sign", "--home", wallet, "--from", "owner", "--amount", "1", "--nonce", "0", "--to", to}
+	}
+	require.Equal(t, mustRun(t, signing(cointest.App().Address(key.Public()))...), mustRun(t, signing("node1")...))
+	failsEarly(t, "neither an address nor the name", signing("node2")...)
 }

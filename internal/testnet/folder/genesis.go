@@ -38,6 +38,7 @@ type Launch struct {
 	Options spec.Args // of the ledger
 	Data    GenesisData
 	Warn    func(format string, args ...any) // gets the ledger's warnings; may be nil
+	Owners  Owners                           // if set, Try adds those of the first state
 }
 
 // Params returns p completed so that its genesis is made from the data, and tried before it is

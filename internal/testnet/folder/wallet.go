@@ -175,7 +175,22 @@ func (w Wallet) externalAddress(name string) string {
 	return ""
 }
 
-// Address returns the ledger's form of an address, and the address of a key's name.
+// genesisAddress returns the address of the validator that has a name by its place in the genesis, or "".
+func (w Wallet) genesisAddress(name string) string {
+	if !home.IsNodeName(name) { // the genesis may be large
+		return ""
+	}
+	g, _ := home.ReadGenesis(w.Dir) // a wallet may have none yet
+	for i, raw := range g.Keys {
+		if key, err := sign.ParsePublicKey(raw); err == nil && home.NodeName(i) == name {
+			return w.App.Address(key)
+		}
+	}
+	return ""
+}
+
+// Address returns the ledger's form of an address, and the address of a key's name. The validators of the genesis
+// have the names that nodes show for them, also in a wallet without their folders.
 func (w Wallet) Address(id string) (string, error) {
 	address, err := w.App.ParseAddress(id)
 	if err == nil {
@@ -187,7 +202,7 @@ func (w Wallet) Address(id string) (string, error) {
 	key, keyErr := w.Key(id)
 	if keyErr != nil {
 		_, noAccount := os.Lstat(home.AccountFile(w.Dir, id)) // an account hides a node, even if it is unreadable
-		if address := w.externalAddress(id); address != "" && noAccount != nil {
+		if address := cmp.Or(w.externalAddress(id), w.genesisAddress(id)); address != "" && noAccount != nil {
 			return address, nil
 		}
 		return "", fmt.Errorf("%.80q is neither an address nor the name of a key: %w; %w", id, err, keyErr)

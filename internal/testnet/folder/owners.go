@@ -1,0 +1,28 @@
+package folder
+
+import (
+	"encoding/json"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
+)
+
+// Owners maps the voting keys of a genesis to the accounts that own their validators.
+type Owners map[sign.PublicKey]sign.PublicKey
+
+// reader returns a spec.Node.Inspect that fills o from the table of package staking, or nil if o is nil.
+func (o Owners) reader(g chain.Genesis) func(query func(key string) (string, bool, error)) {
+	if o == nil {
+		return nil
+	}
+	return func(query func(key string) (string, bool, error)) {
+		for _, v := range ledger.GenesisEpoch(g).Validators {
+			value, _, _ := query("staking.validators/" + v.Key.String()) // a chain without stake has no owners
+			var record struct{ Owner *sign.PublicKey }
+			if json.Unmarshal([]byte(value), &record) == nil && record.Owner != nil {
+				o[v.Key] = *record.Owner
+			}
+		}
+	}
+}
