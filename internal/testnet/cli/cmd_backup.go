@@ -24,7 +24,7 @@ checkpoint of each store. Nodes may be running. A node in the copy refuses to st
 "store restore" has given it a store, so that it cannot sign twice by accident.
 
 A key that a signer holds is not in its node's backup: give the signer's directory as --home.
-A deployment file gets the ending .saved, so that the copy cannot replace the containers that run.
+A Compose file gets the ending .saved, so that the copy cannot replace the containers that run.
 The journal of named payments, payment-journal/, is left out, since an old copy of it would pay twice.`
 
 // checkpointFile is the name of the checkpoint in a node's backup.

@@ -70,16 +70,17 @@ func TestBackupsHoldAllKeysOfAnOperator(t *testing.T) {
 	}
 }
 
-func TestBackupHoldsTheDeploymentUnderAnotherName(t *testing.T) {
-	for _, target := range []string{Compose, Kubernetes} {
+// Compose must not find its file in a backup, and a project's .gitignore must match the one that holds keys.
+func TestBackupHoldsTheDeploymentFile(t *testing.T) {
+	for target, name := range map[string]string{Compose: "compose.yaml.saved", Kubernetes: "kubernetes.yaml"} {
 		dir, _ := initFolders(t, 1, "--deploy", target)
 		file := target + ".yaml"
 		for _, text := range []string{fileText(t, dir, file) + "# my edit\n", "services: {{ no YAML"} {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
 			saved := filepath.Join(t.TempDir(), "saved")
 			mustRun(t, "backup", "--home", dir, "--out", saved)
-			require.Equal(t, text, fileText(t, saved, file+".saved"))
-			require.NoFileExists(t, filepath.Join(saved, file))
+			require.Equal(t, text, fileText(t, saved, name))
+			require.NoFileExists(t, filepath.Join(saved, "compose.yaml"))
 		}
 	}
 }

@@ -12,8 +12,13 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 )
 
-// savedSuffix hides a deployment file from Compose, which would let the backup replace the containers that run.
-const savedSuffix = ".saved"
+// savedName returns the name of a deployment file in a backup.
+func savedName(target string) string {
+	if target == Compose { // which finds its file by name, so that the backup could replace the containers that run
+		return target + ".yaml.saved"
+	}
+	return target + ".yaml" // it holds keys, and the ignore files of released projects know only this name
+}
 
 // saveDeployments copies the deployment files of a network, which no command writes again. A failure is only a
 // warning, since the keys and the stores matter more.
@@ -25,7 +30,7 @@ func (o backupOptions) saveDeployments(to string) {
 			continue
 		}
 		if err == nil {
-			err = writePrivate(filepath.Join(to, name+savedSuffix), text)
+			err = writePrivate(filepath.Join(to, savedName(target)), text)
 		}
 		if err != nil {
 			o.warn("this backup lacks %s: %v", name, err)
