@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -161,9 +162,14 @@ func checkNoOtherGenesis(dir, from string) error {
 	if configErr != nil || genesisErr != nil || c.Genesis == g.Hash() { // home.Install reports the errors that matter
 		return nil
 	}
-	return fmt.Errorf("%s was completed for the genesis %v, but %s has %v: to change it, copy %s to the folder and to its signer, "+
+	copies := filepath.Join(from, home.GenesisFile) + " to the folder and to its signer"
+	state := filepath.Join(from, home.StateFile)
+	if _, err := os.Stat(state); err == nil {
+		copies += ", copy " + state + " to the folder"
+	}
+	return fmt.Errorf("%s was completed for the genesis %v, but %s has %v: to change it, copy %s, "+
 		"and write the new hash into the field genesis of %s; if the node has run, also move db/ aside, and use store restore if it has a voting key",
-		dir, c.Genesis, from, g.Hash(), filepath.Join(from, home.GenesisFile), filepath.Join(dir, home.ConfigFile))
+		dir, c.Genesis, from, g.Hash(), copies, filepath.Join(dir, home.ConfigFile))
 }
 
 // checkSentries refuses sentries under a protocol that would never make a block behind them.

@@ -120,6 +120,11 @@ func TestFolderOfADraftGenesisNamesItsRepair(t *testing.T) {
 
 	config := filepath.Join(dir, home.ConfigFile)
 	advice := failsEarly(t, "the field genesis of "+config, "genesis", "install", "--home", dir, "--from", final)
+	require.NotContains(t, advice, home.StateFile)
+	state := filepath.Join(final, home.StateFile)
+	require.NoError(t, os.WriteFile(state, nil, 0o644))
+	failsEarly(t, "copy "+state, "genesis", "install", "--home", dir, "--from", final)
+
 	hashes := regexp.MustCompile(`[0-9a-f]{64}`).FindAllString(advice, -1)
 	require.Len(t, hashes, 2)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, home.GenesisFile), []byte(fileText(t, final, home.GenesisFile)), 0o644))
