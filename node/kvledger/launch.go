@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/genesistap"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/state"
@@ -68,7 +69,7 @@ func (r *rules) firstState(ctx context.Context, s spec.Setup, g Genesis) (State,
 }
 
 // tryGenesis implements spec.Ledger.TryGenesis.
-func (r *rules) tryGenesis(ctx context.Context, n spec.Node) (warnings []string, _ error) {
+func (r *rules) tryGenesis(ctx context.Context, n spec.Node, q queries) (warnings []string, _ error) {
 	cfg, err := open(ctx, r, n)
 	if err != nil {
 		return nil, err
@@ -79,6 +80,12 @@ func (r *rules) tryGenesis(ctx context.Context, n spec.Node) (warnings []string,
 		if err := cfg.Initial.View(first.reviewGenesis); err != nil {
 			warnings = append(warnings, err.Error())
 		}
+	}
+	if read := genesistap.From(ctx); read != nil && cfg.Initial.missing == nil {
+		read(func(key string) (value string, found bool, err error) {
+			err = cfg.Initial.View(q.reader(key, &value))
+			return value, value != "", err
+		})
 	}
 	if r.level == 0 {
 		warnings = append(warnings, "App.Rules is 0, which keeps the faults of v0.3.0: set Rules: 1 for a new chain")

@@ -56,7 +56,7 @@ func (p *program) examples() map[string][]string {
 		"compare":    {"compare --consensus " + protocol + " --nodes 4,16"},
 		"protocols":  {"protocols --nodes 4"},
 		"dashboard":  {"dashboard 7700 7701 7702", "dashboard --listen :7800 http://node0:7700 http://node1:7700"},
-		"init":       {"init --nodes 4 --consensus " + protocol, "init --consensus " + protocol + " --deploy compose --out net"},
+		"init":       {"init --nodes 4 --consensus " + protocol, "init --consensus " + protocol + " --deploy compose --name shop --out net"},
 		"node":       {"node --home " + dir + "/node0", "node --home " + dir + "/node0 --cors http://localhost:5173"},
 		"signer":     {"signer --home vault"},
 		"add-node":   {"add-node --node 7700"},

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/genesistap"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -79,7 +80,7 @@ func (l Launch) Try(ctx context.Context, g chain.Genesis, stateFile string) erro
 	l.Data.step("Starting the ledger from the genesis as a check")
 	defer l.Data.step("")
 	try := func(ctx context.Context, st store.Store) error {
-		warnings, err := l.App.TryGenesis(ctx, g, st, stateFile)
+		warnings, err := l.App.TryGenesis(genesistap.With(ctx, l.Owners.reader(g)), g, st, stateFile)
 		if l.Warn != nil {
 			for _, warning := range warnings {
 				l.Warn("%s", warning)

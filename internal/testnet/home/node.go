@@ -101,7 +101,8 @@ func LoadNodeWith(dir string, instead NodeConfig) (Node, error) {
 		return n, err
 	}
 	if got := n.Genesis.Hash(); got != n.Config.Genesis {
-		return n, n.Mistake("genesis", fmt.Errorf("%v, but %s has %v", n.Config.Genesis, GenesisFile, got))
+		return n, n.Mistake("genesis", fmt.Errorf("%v, but %s has %v: take both that file and this field of %s from a healthy node",
+			n.Config.Genesis, GenesisFile, got, ConfigFile))
 	}
 	n.Config.PeerID, n.Config.Peers = canonicalPeerID(n.Config.PeerID), canonicalAddresses(n.Config.Peers)
 	if field, err := n.loadKeys(); err != nil {

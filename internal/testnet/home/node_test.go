@@ -114,6 +114,7 @@ func TestLies(t *testing.T) {
 		"no name":            {change: func(c, _ conf) { c.Name = "" }, field: "name"},
 		"a path for a name":  {change: func(c, _ conf) { c.Name = "../x" }, field: "name"},
 		"another genesis":    {change: func(c, _ conf) { c.Genesis[0]++ }, field: "genesis", want: "but genesis.cbor has"},
+		"genesis's remedy":   {change: func(c, _ conf) { c.Genesis[0]++ }, field: "genesis", want: "both that file and this field of config.json"},
 		"unlisted leader":    {change: func(c, _ conf) { c.Leader = strings.Repeat("0", 64) }, field: "leader", want: "not a key of the genesis"},
 		"another's leader":   {change: func(c, o conf) { c.Leader = o.Leader }, field: "leader_key", want: "leader.key holds the key"},
 		"no leader key":      {change: func(c, _ conf) { c.LeaderKey = "nothing.key" }, field: "leader_key", want: "no such file"},
