@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/redact"
 	"github.com/synodkit/synod/node/light"
 )
 
@@ -127,10 +129,16 @@ func (s Source) get(ctx context.Context, path string) (light.Certificate, error)
 
 func (s Source) read(ctx context.Context, path string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(s.URL, "/")+path, nil)
+	if shown := redact.URL(s.URL); err != nil && shown != s.URL { // the parser's error quotes the login
+		return nil, fmt.Errorf("lighthttp: %.200q is not a URL: percent-encode the special characters of its login", shown)
+	}
 	if err != nil {
 		return nil, err
 	}
 	resp, err := cmp.Or(s.Client, http.DefaultClient).Do(req)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		failed.URL = redact.URL(failed.URL) // net/http hides neither a token nor a password that it has parsed as a path
+	}
 	if err != nil {
 		return nil, err
 	}

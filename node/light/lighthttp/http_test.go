@@ -60,3 +60,14 @@ func TestFailureOfAServerIsNoForgery(t *testing.T) {
 	require.ErrorContains(t, err, `status 500: "the disk has failed"`)
 	require.NotErrorIs(t, err, light.ErrForged)
 }
+
+func TestErrorsShowNoLogin(t *testing.T) {
+	gone := httptest.NewServer(nil)
+	gone.Close()
+	for _, login := range []string{"sesame", "me:sesame/x", "me:sesame%"} {
+		source := lighthttp.Source{URL: "http://" + login + "@" + gone.Listener.Addr().String()}
+		_, err := source.Certificate(t.Context(), 1)
+		require.ErrorContains(t, err, "http://***@127.0.0.1")
+		require.NotContains(t, err.Error(), "sesame")
+	}
+}
