@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -84,4 +85,20 @@ func TestAnAmbiguousPrefixIsRefused(t *testing.T) {
 		_, err := h.txHash(t.Context(), text)
 		require.ErrorContains(t, err, want)
 	}
+}
+
+func TestOpenAPIGivesTheTypesOfSwitchesAndMaps(t *testing.T) {
+	parameters := operation(Route{Switches: []string{"paged"}}, http.MethodGet, "/light")["parameters"]
+	require.Equal(t, []object{{"name": "paged", "in": "query", "schema": object{"type": "boolean"}}}, parameters)
+	require.Equal(t, object{"type": "string"}, schema(reflect.TypeFor[Settings]())["additionalProperties"])
+	require.Equal(t, true, schema(reflect.TypeFor[object]())["additionalProperties"])
+}
+
+func TestSignedFormHasFewFields(t *testing.T) {
+	repeated := func(times int) []byte { return []byte("{" + strings.Repeat(`"tx":"",`, times) + `"tx":"07"}`) }
+	raw, err := ParseSigned(repeated(signedCommasMax))
+	require.NoError(t, err)
+	require.Equal(t, []byte{7}, raw)
+	_, err = ParseSigned(repeated(signedCommasMax + 1))
+	require.ErrorContains(t, err, "65 commas, limit is 64")
 }
