@@ -140,7 +140,7 @@ func (c *Client) SubmitBatch(ctx context.Context, raws [][]byte) []error {
 	var answer BatchResults
 	err := c.do(ctx, http.MethodPost, "/txs", body, &answer)
 	if err == nil && len(answer.Results) != len(raws) {
-		err = fmt.Errorf("%s: %d results for %d transactions", c.base, len(answer.Results), len(raws))
+		err = fmt.Errorf("%s: %d results for %d transactions", c, len(answer.Results), len(raws))
 	}
 	errs := make([]error, len(raws))
 	for i := range errs {

@@ -36,15 +36,16 @@ func (c *Client) Checkpoint(ctx context.Context) (io.ReadCloser, error) {
 	if res.StatusCode != http.StatusOK {
 		defer res.Body.Close()
 		raw, _ := io.ReadAll(io.LimitReader(res.Body, headerBytesMax)) // the status is reason enough
-		return nil, fmt.Errorf("%s/checkpoint: %w", c.base, reason(res.StatusCode, raw))
+		return nil, fmt.Errorf("%s/checkpoint: %w", c, reason(res.StatusCode, raw))
 	}
-	return download{res.Body, res}, nil
+	return download{res.Body, res, c.shown + "/checkpoint"}, nil
 }
 
 // download reports a failure of the node or the connection as such, not as a short checkpoint.
 type download struct {
 	io.ReadCloser
 	response *http.Response
+	source   string // for messages
 }
 
 func (d download) Read(p []byte) (int, error) {
@@ -53,7 +54,7 @@ func (d download) Read(p []byte) (int, error) {
 		err = errors.New(Printable(failure))
 	}
 	if err != nil && err != io.EOF {
-		err = fmt.Errorf("%s: %w", d.response.Request.URL.Redacted(), err)
+		err = fmt.Errorf("%s: %w", d.source, err)
 	}
 	return n, err
 }

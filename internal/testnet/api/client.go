@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,40 +9,45 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/redact"
 )
 
 const (
 	answerBytesMax = 16 << 20
-	blocksBytesMax = 64 << 20         // the JSON of one block can be many times its size
-	headerMax      = 15 * time.Second // until an answer begins; a context may be shorter
+	blocksBytesMax = 64 << 20 // the JSON of one block can be many times its size
 	idleConnsMax   = 64
 )
 
 // Client asks one node. Made by [NewClient]; Close ends its idle connections.
 type Client struct {
-	base string
-	http *http.Client
+	base  string // without the login
+	shown string // for messages
+	http  *http.Client
 }
 
 // NewClient asks the node at a base such as http://127.0.0.1:7700. It follows no redirects and uses no proxy.
+// The base may have a login and a path prefix.
 func NewClient(base string) (*Client, error) {
 	u, err := url.Parse(base)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
-		return nil, fmt.Errorf("api: %.200q is not the URL of a node, such as http://127.0.0.1:7700", base)
+		return nil, fmt.Errorf("api: %.200q is not the URL of a node, such as http://127.0.0.1:7700", redact.URL(base))
 	}
 	if _, err := strconv.ParseUint(u.Port(), 10, 16); err != nil && u.Port() != "" {
-		return nil, fmt.Errorf("api: the port of %.200q is too large, limit is 65535", base)
+		return nil, fmt.Errorf("api: the port of %.200q is too large, limit is 65535", redact.URL(base))
 	}
-	return &Client{base: strings.TrimRight(u.String(), "/"), http: &http.Client{
-		Transport: &http.Transport{
-			ResponseHeaderTimeout: headerMax, MaxIdleConnsPerHost: idleConnsMax, IdleConnTimeout: idleMax / 2, MaxResponseHeaderBytes: headerBytesMax,
-		},
+	shown := redact.URL(strings.TrimRight(u.String(), "/"))
+	login := u.User
+	u.User = nil
+	return &Client{base: strings.TrimRight(u.String(), "/"), shown: shown, http: &http.Client{
+		Transport:     newTransport(login),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
 }
+
+// String returns the node's URL for a message.
+func (c *Client) String() string { return c.shown }
 
 // Close ends the idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
@@ -118,24 +122,16 @@ func (c *Client) decode(res *http.Response, path string, into any) error {
 	raw, err := io.ReadAll(io.LimitReader(res.Body, int64(limit)+1))
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s: %w", c.base, err)
+		return fmt.Errorf("%s: %w", c, err)
 	case len(raw) > limit:
-		return fmt.Errorf("%s: an answer of more than %d bytes", c.base, limit)
+		return fmt.Errorf("%s: an answer of more than %d bytes", c, limit)
 	case res.StatusCode != http.StatusOK && res.StatusCode != http.StatusAccepted:
 		return reason(res.StatusCode, raw)
 	}
 	if err := json.Unmarshal(raw, into); err != nil {
-		return fmt.Errorf("%s%s: not the answer of a node: %w", c.base, path, err)
+		return fmt.Errorf("%s%s: not the answer of a node: %w", c, path, err)
 	}
 	return nil
-}
-
-func (c *Client) send(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	return c.http.Do(req)
 }
 
 // reason is the one in an answer, printable and short: it comes from whoever answers at that address.

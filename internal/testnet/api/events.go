@@ -23,6 +23,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) {
 	out := http.NewResponseController(w)
 	w.Header().Set("Content-Type", eventsType)
 	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Accel-Buffering", "no") // or nginx holds events back until its buffer is full
 	for last := (*Status)(nil); ; {
 		beat := env.Now(r.Context()).Add(h.heartbeat)
 		s, err := stm.Query(r.Context(), func(tx *stm.Tx) Status {

@@ -68,7 +68,7 @@ func Delete[T any](ctx context.Context, c *Client, path string) (body T, err err
 	return body, err
 }
 
-// URL returns the node's base URL.
+// URL returns the node's base URL without its login, which [Client.HTTP] adds to each request.
 func (c *Client) URL() string { return c.base }
 
 // HTTP returns the underlying client, for routes that are not JSON.

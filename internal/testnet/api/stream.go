@@ -14,11 +14,13 @@ import (
 // StreamsMax returns how many responses of unbounded length a handler serves at once, given Extra.Subscribers.
 func StreamsMax(subscribers int) int { return cmp.Or(subscribers, subscribersMax) + checkpointsMax }
 
+func isStream(path string) bool { return path == "/events" || path == "/checkpoint" }
+
 // LimitStreams refuses requests for /events and /checkpoint with 503 while max of them are under way.
 func LimitStreams(max int, next http.Handler) http.Handler {
 	limited := newLimit(max).guard(next.ServeHTTP)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/events" || r.URL.Path == "/checkpoint" {
+		if isStream(r.URL.Path) {
 			limited(w, r)
 			return
 		}

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,12 +17,7 @@ var ErrDuplicate = errors.New("api: the node has this transfer already")
 // Two payments with equal accounts, amount, fee and nonce are one transfer, which pays once; of
 // concurrent calls with it, at most one succeeds. To repeat a call that got no answer, use Submit.
 func (c *Client) SubmitNew(ctx context.Context, raw []byte) (chain.Hash, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.base+"/tx", bytes.NewReader(raw))
-	if err != nil {
-		return chain.Hash{}, err
-	}
-	req.Header.Set("If-None-Match", "*")
-	res, err := c.http.Do(req)
+	res, err := c.sendWithHeader(ctx, http.MethodPost, "/tx", raw, http.Header{"If-None-Match": {"*"}})
 	if err != nil {
 		return chain.Hash{}, err
 	}

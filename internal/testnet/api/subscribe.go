@@ -21,34 +21,48 @@ var ErrEnded = errors.New("api: the node has ended its events")
 // the loop, or with an error: the context's, ErrEnded, or what is wrong with the answer.
 func (c *Client) Events(ctx context.Context) iter.Seq2[Status, error] {
 	return func(yield func(Status, error) bool) {
+		for s, err := range c.eventLines(ctx) {
+			if err != nil {
+				yield(Status{}, err)
+				return
+			}
+			if s != nil && !yield(*s, nil) {
+				return
+			}
+		}
+	}
+}
+
+// eventLines is like Events, but also yields nil for each line without a status, such as a heartbeat.
+func (c *Client) eventLines(ctx context.Context) iter.Seq2[*Status, error] {
+	return func(yield func(*Status, error) bool) {
 		res, err := c.send(ctx, http.MethodGet, "/events", nil)
 		if err != nil {
-			yield(Status{}, err)
+			yield(nil, err)
 			return
 		}
 		defer res.Body.Close()
 		if res.StatusCode != http.StatusOK {
 			raw, _ := io.ReadAll(io.LimitReader(res.Body, eventBytesMax)) // the status says enough
-			yield(Status{}, reason(res.StatusCode, raw))
+			yield(nil, reason(res.StatusCode, raw))
 			return
 		}
 		lines := bufio.NewScanner(res.Body)
 		lines.Buffer(nil, eventBytesMax)
 		for lines.Scan() {
-			text, ok := bytes.CutPrefix(lines.Bytes(), []byte("data: "))
-			if !ok {
-				continue
-			}
-			var s Status
-			if err := json.Unmarshal(text, &s); err != nil {
-				yield(Status{}, fmt.Errorf("%s/events: not the event of a node: %w", c.base, err))
-				return
+			var s *Status
+			if text, ok := bytes.CutPrefix(lines.Bytes(), []byte("data: ")); ok {
+				s = new(Status)
+				if err := json.Unmarshal(text, s); err != nil {
+					yield(nil, fmt.Errorf("%s/events: not the event of a node: %w", c, err))
+					return
+				}
 			}
 			if !yield(s, nil) {
 				return
 			}
 		}
-		yield(Status{}, c.ended(ctx, lines.Err()))
+		yield(nil, c.ended(ctx, lines.Err()))
 	}
 }
 
@@ -58,7 +72,7 @@ func (c *Client) ended(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case err == nil || errors.Is(err, io.ErrUnexpectedEOF):
-		return fmt.Errorf("%s: %w", c.base, ErrEnded)
+		return fmt.Errorf("%s: %w", c, ErrEnded)
 	}
-	return fmt.Errorf("%s/events: %w", c.base, err)
+	return fmt.Errorf("%s/events: %w", c, err)
 }
