@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"strconv"
 	"strings"
 	"unicode"
@@ -78,7 +77,7 @@ func (o queryOptions) run(ctx context.Context, p *program, n *api.Client, typed,
 			query, unresolved = typed, err
 		}
 	}
-	v, err := api.Get[api.Value](ctx, n, "/query/"+url.PathEscape(query)+parameters)
+	v, err := n.Query(ctx, query, parameters)
 	_, refused := errors.AsType[*api.StatusError](err)
 	switch {
 	case refused && unresolved != nil && display.ForPeople(p.stderr):

@@ -5,12 +5,10 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/http"
-	"net/url"
 	"reflect"
 	"strings"
 
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/payment"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/internal/keycodec"
@@ -51,7 +49,7 @@ func (c *Client) Balance(ctx context.Context, account sign.PublicKey) (uint64, e
 
 // Query returns the JSON that answers one of the queries of [kvledger.App.Spec], such as a listing.
 func (c *Client) Query(ctx context.Context, query string) (answer string, found bool, err error) {
-	v, err := api.Get[api.Value](ctx, c.node, "/query/"+url.PathEscape(query))
+	v, err := c.node.Query(ctx, query, "")
 	if payment.HasStatus(err, http.StatusNotFound) && strings.Contains(err.Error(), "has no value") { // and not a wrong URL
 		return "", false, nil
 	}

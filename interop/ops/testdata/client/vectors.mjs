@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import test from "node:test";
+import { inspect } from "node:util";
 import { connect, decodeValue, encodeKey, encodeValue, keyFromSeed, parseJSON, signTransaction, toChecksumAddress, toHexAddress } from "@synodkit/client";
 
 const vectors = JSON.parse(readFileSync(new URL("vectors.json", import.meta.url)));
@@ -53,6 +54,36 @@ test("an entry that another version has written keeps its value", async () => {
   const upgraded = { ...schema, table_types: [{ name: "notes", key: "string", value: "string", other_values: ["uint64"] }] };
   const client = await connect("", { fetch: async (path) => Response.json(path === "/ledger" ? upgraded : { value: '"07"' }) });
   assert.equal(await client.query("notes", "old"), 7n);
+});
+
+test("a query refuses an answer about another key", async () => {
+  const fetch = async (path) => {
+    if (path === "/ledger") return Response.json(schema);
+    const key = decodeURIComponent(path).replace("/query/", "").replace("//", "/");
+    if (key === "../status") return Response.json({ height: 4 });
+    if (!key.includes("absent")) return Response.json({ key, value: "true" });
+    return Response.json({ error: `${JSON.stringify(key.slice(0, 200))} has no value at height 4` }, { status: 404 });
+  };
+  const client = await connect("", { fetch });
+  assert.equal(await client.query("t/a/b"), true);
+  for (const query of ['t/"absent"', "t/absent\n", "t/absent" + "x".repeat(200)]) assert.equal(await client.query(query), undefined);
+  for (const query of ["t/a//b", 't//"absent"', "../status"]) await assert.rejects(client.query(query), /must pass paths on unchanged/);
+});
+
+test("a login is sent, but never shown", async () => {
+  const requests = [];
+  const fetch = async (url, { headers }) => {
+    requests.push(`${url} ${headers.Authorization}`);
+    if (!url.endsWith("/ledger") && !url.includes("/account/")) throw new Error(`cannot reach ${url}`);
+    return Response.json(schema);
+  };
+  const hidden = (error) => error.name === "SynodError" && !inspect(error).includes("sesame");
+  const client = await connect("https://me:open%2Fsesame@127.0.0.1/chain/", { fetch });
+  await assert.rejects(client.simulate(key, "pay", { To: key.address, Amount: 1 }), hidden);
+  const login = `Basic ${btoa("me:open/sesame")}`;
+  assert.equal(requests.at(0), `https://127.0.0.1/chain/ledger ${login}`);
+  assert.equal(requests.at(-1), `https://127.0.0.1/chain/simulate ${login}`);
+  for (const url of ["https://me:open/sesame@127.0.0.1", "me:sesame@127.0.0.1"]) await assert.rejects(connect(url, { fetch }), hidden);
 });
 
 test("every float of 16 bits keeps its encoding", () => {

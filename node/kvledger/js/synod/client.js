@@ -5,7 +5,6 @@ import { toHexAddress } from "./address.js";
 import { cborString } from "./cbor.js";
 import { Connection } from "./connection.js";
 import { need, SynodError } from "./errors.js";
-import { parseJSON } from "./integers.js";
 import { memoryJournal } from "./journal.js";
 import { Payment } from "./payment.js";
 import { randomExpiry, txContent } from "./transaction.js";
@@ -65,15 +64,11 @@ export async function connect(url, options = {}) {
      * @param {string} table @param {unknown} [key] @returns {Promise<any>}
      */
     async query(table, key) {
-      /** @param {string} query */
-      const ask = (query) => node.get(`/query/${encodeURIComponent(query)}`).then(({ value }) => parseJSON(value), (error) => {
-        if (error.status !== 404 || !error.message.includes("has no value")) throw error;
-      });
-      if (arguments.length === 1) return ask(table);
+      if (arguments.length === 1) return node.query(String(table));
       const { types, table_types: tables = [] } = await node.schema();
       const type = tables.find(({ name }) => name === table);
       need(type, `unknown table "${table}"; the chain has ${tables.map(({ name }) => name).join(", ")}`);
-      const hex = await ask(`${table}@hex@/${encodeKey(types, type.key, key)}`);
+      const hex = await node.query(`${table}@hex@/${encodeKey(types, type.key, key)}`);
       return hex === undefined ? undefined : decodeOneOf(types, [type.value, ...type.other_values ?? []], hex);
     },
 

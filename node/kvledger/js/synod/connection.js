@@ -4,11 +4,42 @@
 import { need, SynodError } from "./errors.js";
 import { parseJSON } from "./integers.js";
 
+/**
+ * Moves the login of a URL into a header, since fetch refuses such a URL with an error that quotes it.
+ * @param {string} url @returns {{base: string, headers?: Record<string, string>}}
+ */
+function splitLogin(url) {
+  const mayHaveLogin = /:.*@/s.test(url);
+  if (!mayHaveLogin) return { base: url };
+  let parsed;
+  try {
+    parsed = new URL(url);
+  } catch {
+    // Its error would quote the password.
+  }
+  need(parsed?.host, "url: want the form https://USER:PASSWORD@HOST, with special characters percent-encoded");
+  if (!parsed.username && !parsed.password) return { base: url };
+  const login = `${parsed.username}:${parsed.password}`;
+  const bytes = login.replace(/%([0-9a-f]{2})/gi, (_, digits) => String.fromCharCode(parseInt(digits, 16)));
+  parsed.username = "";
+  parsed.password = "";
+  return { base: parsed.href.replace(/\/+$/, ""), headers: { Authorization: `Basic ${btoa(bytes)}` } };
+}
+
 /** The HTTP routes of one node. */
 export class Connection {
+  /** The header with the login, if there is one. */
+  #login;
+  /** The URL for messages. */
+  #shown;
+
   /** @param {string | URL} url @param {Options} options */
   constructor(url, options) {
-    this.url = String(url).replace(/\/+$/, "");
+    const given = String(url).replace(/\/+$/, "");
+    const { base, headers } = splitLogin(given);
+    this.url = base;
+    this.#login = headers;
+    this.#shown = given.replace(/\/\/.*@/s, "//***@");
     this.genesis = options.genesis;
     this.timeout = options.timeout ?? 120_000;
     this.poll = options.poll ?? 250;
@@ -18,18 +49,19 @@ export class Connection {
   /** Gets path, or posts tx to it. @param {string} path @param {AbortSignal} [signal] @param {string} [tx] */
   async request(path, signal, tx, headers = {}) {
     signal?.throwIfAborted();
-    const post = { method: "POST", body: JSON.stringify({ tx }), headers: { "Content-Type": "application/json", ...headers } };
+    const get = this.#login && { headers: this.#login };
+    const post = { method: "POST", body: JSON.stringify({ tx }), headers: { "Content-Type": "application/json", ...this.#login, ...headers } };
     const attempt = new AbortController();
     const abort = () => attempt.abort();
     const timer = setTimeout(abort, Math.min(this.timeout, 30_000));
     signal?.addEventListener("abort", abort);
     let response, body;
     try {
-      response = await this.fetch(this.url + path, { ...(tx ? post : {}), signal: attempt.signal });
+      response = await this.fetch(this.url + path, { ...(tx ? post : get), signal: attempt.signal });
       body = parseJSON(await response.text());
     } catch (cause) {
       signal?.throwIfAborted();
-      throw new SynodError("unavailable", `${this.url}${path}: ${response ? `status ${response.status}: ` : ""}${cause}`, { cause });
+      throw new SynodError("unavailable", `${this.#shown}${path}: ${response ? `status ${response.status}: ` : ""}${cause}`, { cause });
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
@@ -53,13 +85,37 @@ export class Connection {
     }
   }
 
+  /**
+   * Returns the JSON that answers a query, or undefined. It refuses an answer about another key, since a
+   * proxy may merge the slashes in a path and resolve its dots.
+   * @param {string} query
+   */
+  async query(query) {
+    /** @param {string} key */
+    const changed = (key) => new SynodError("unavailable", `the answer is for "${key}" instead of "${query}": a proxy must pass paths on unchanged`);
+    let answer;
+    try {
+      answer = await this.get(`/query/${encodeURIComponent(query)}`);
+    } catch (/** @type {any} */ error) {
+      if (error.status !== 404 || !error.message.includes("has no value")) throw error;
+      // The node quotes the first 200 characters. A key that needs Go's other escapes is not compared.
+      const absent = /^"((?:[^"\\]|\\["\\])*)" has no value/.exec(error.message)?.[1].replace(/\\(.)/g, "$1");
+      if (absent !== undefined && absent !== [...query].slice(0, 200).join("")) throw changed(absent);
+      return undefined;
+    }
+    const otherKey = answer.key !== undefined && answer.key !== query;
+    const otherRoute = answer.value === undefined;
+    if (otherKey || otherRoute) throw changed(answer.key ?? "");
+    return parseJSON(answer.value);
+  }
+
   pause() {
     return new Promise((resolve) => setTimeout(resolve, this.poll));
   }
 
   /** Checks an answer of /ledger. The first one fixes the chain. @param {Schema} schema */
   checkSchema(schema) {
-    need(schema.actions, `${this.url} serves no schema; want a kvledger chain on Synod v0.4.0 or later`);
+    need(schema.actions, `${this.#shown} serves no schema; want a kvledger chain on Synod v0.4.0 or later`);
     this.genesis ??= schema.genesis;
     need(schema.genesis === this.genesis, `the node has genesis ${schema.genesis}, want ${this.genesis}`);
     return schema;

@@ -11,6 +11,12 @@ export class Connection {
     request(path: string, signal?: AbortSignal, tx?: string, headers?: {}): Promise<any>;
     /** Gets path, and tries again while the node is unavailable. @param {string} path @param {AbortSignal} [signal] */
     get(path: string, signal?: AbortSignal): Promise<any>;
+    /**
+     * Returns the JSON that answers a query, or undefined. It refuses an answer about another key, since a
+     * proxy may merge the slashes in a path and resolve its dots.
+     * @param {string} query
+     */
+    query(query: string): Promise<any>;
     pause(): Promise<any>;
     /** Checks an answer of /ledger. The first one fixes the chain. @param {Schema} schema */
     checkSchema(schema: Schema): Schema;
@@ -18,6 +24,7 @@ export class Connection {
     schema(signal?: AbortSignal): Promise<Schema>;
     /** Returns the next final blocks, if any. @param {number} from @param {AbortSignal} [signal] */
     finalBlocks(from: number, signal?: AbortSignal): Promise<Block[]>;
+    #private;
 }
 import type { Schema } from "./types.js";
 import type { Block } from "./types.js";
