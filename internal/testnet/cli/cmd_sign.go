@@ -3,9 +3,11 @@ package cli
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"strings"
 
@@ -13,6 +15,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/payment"
 	"github.com/synodkit/synod/internal/textfile"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
@@ -60,11 +63,8 @@ func (p *program) newSubmit() *cobra.Command {
 				return err
 			}
 			return withNode(o.node, func(n *api.Client) error {
-				if _, err := n.Submit(cmd.Context(), raw); err != nil {
-					known, _ := n.Tx(cmd.Context(), chain.HashOf(raw)) // if this fails, the first error stands
-					if o.retried = known.Stage == api.Included || known.Retrying; !o.retried {
-						return fmt.Errorf("%w%s", err, unsearched(known))
-					}
+				if o.retried, err = submitSigned(cmd.Context(), n, raw); err != nil {
+					return err
 				}
 				return p.follow(cmd.Context(), n, o, raw)
 			})
@@ -73,6 +73,30 @@ func (p *program) newSubmit() *cobra.Command {
 	o.flags(cmd)
 	namesFlag(cmd, p.app, &o.home)
 	return cmd
+}
+
+// submitSigned gives a transaction to n. found reports that the request has failed, but that the node
+// has the transaction all the same.
+func submitSigned(ctx context.Context, n *api.Client, raw []byte) (found bool, _ error) {
+	_, err := n.Submit(ctx, raw)
+	if err == nil {
+		return false, nil
+	}
+	id := chain.HashOf(raw)
+	known, _ := n.Tx(ctx, id) // if this fails, the first error stands
+	if known.Stage == api.Included || known.Retrying {
+		return true, nil
+	}
+	if !api.MayHaveArrived(err) {
+		return false, fmt.Errorf("%w%s", err, unsearched(known))
+	}
+	// With status 503 the node says that it has not stored the transaction, so its copy may be a peer's.
+	held := known.Stage == api.Pending || known.Stage == api.Queued
+	if held && !payment.HasStatus(err, http.StatusServiceUnavailable) {
+		return true, nil
+	}
+	return false, fmt.Errorf("%w; the payment may have been made: check transaction %v with tx show, "+
+		"or submit it again, which is always safe%s", err, id, unsearched(known))
 }
 
 func readSigned(source string, in io.Reader) ([]byte, error) {

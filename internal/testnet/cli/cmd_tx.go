@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
@@ -148,7 +147,8 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 	t := api.Tx{Hash: shown.Hash, Stage: api.Pending}
 	if o.wait {
 		if t, err = o.await(ctx, n, raw, p.warn); err != nil {
-			return folder.UncertainError{Err: fmt.Errorf("%v was accepted, but %w", shown.Hash, err)}
+			return folder.UncertainError{Err: fmt.Errorf("%v was accepted, but %w; it may have run or may still run, "+
+				"so check it with tx show before you pay again", shown.Hash, err)}
 		}
 	} else if known, err := n.Tx(ctx, t.Hash); err == nil && (known.Stage == api.Queued || o.retried) { // it is accepted even if this fails
 		t = known
@@ -180,7 +180,10 @@ func (p *program) report(ctx context.Context, n *api.Client, o sendOptions, show
 	if refused {
 		return fmt.Errorf("%v was refused: %s%s", t.Hash, api.Printable(t.Reason), unsearched(t))
 	}
-	return err
+	if err != nil {
+		return fmt.Errorf("%v was accepted, so do not pay again, but its status could not be printed: %w", t.Hash, err)
+	}
+	return nil
 }
 
 // withStatus adds a transaction's status to its fields. A field named like a key of the status keeps its value.
@@ -189,40 +192,4 @@ func withStatus(shown api.Transfer, t api.Tx) (all api.Transfer) {
 	_ = json.Unmarshal(status, &all)
 	maps.Copy(all.Fields, shown.Fields)
 	return all
-}
-
-// await asks again whenever the node says that something has changed. It sends an unknown transaction
-// again, since a public port may drop one, and a load balancer may ask a node that it has not reached.
-func (o sendOptions) await(ctx context.Context, n *api.Client, raw []byte, warn func(string, ...any)) (api.Tx, error) {
-	if o.timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = withTimeout(ctx, o.timeout, fmt.Errorf("%v have passed", o.timeout))
-		defer cancel()
-	}
-	var warned string
-	for _, err := range n.Watch(ctx) {
-		if ctx.Err() != nil {
-			err = fmt.Errorf("is not in a block yet: %w", context.Cause(ctx))
-		}
-		if err != nil {
-			return api.Tx{}, err
-		}
-		t, err := n.Tx(ctx, chain.HashOf(raw))
-		switch {
-		case err != nil:
-			return t, err
-		case t.Stage == api.Unknown:
-			if _, err := n.SubmitNew(ctx, raw); err != nil && !errors.Is(err, api.ErrDuplicate) {
-				return t, fmt.Errorf("the node has forgotten it, and does not take it again: %w%s", err, unsearched(t))
-			}
-		case t.Retrying:
-			if t.Reason != warned {
-				warn("still waiting: %s", txText(t, ""))
-			}
-			warned = t.Reason
-		case t.Stage == api.Included, t.Stage == api.Refused:
-			return t, nil
-		}
-	}
-	return api.Tx{}, ctx.Err()
 }

@@ -87,11 +87,11 @@ func TestSendRefused(t *testing.T) {
 		status, stdout, stderr = command(t.Context(), sendArgs(dir, url, "--wait", "--timeout", "50ms")...)
 		require.Equal(t, 1, status)
 		require.Empty(t, stdout)
-		require.Regexp(t, `^testnet: [0-9a-f]{64} was accepted, but is not in a block yet: 50ms have passed\n$`, stderr)
+		require.Regexp(t, `^testnet: [0-9a-f]{64} was accepted, but is not in a block yet: 50ms have passed; it may have run or may still run, so check it with tx show before you pay again\n$`, stderr)
 	})
 }
 
-// TestSendWaitsInVain: a transfer that a node refuses later, forgets, or goes down with, is status 1 with the reason.
+// TestSendWaitsInVain: a transfer that a node refuses later, forgets, or never includes, is status 1 with the reason.
 func TestSendWaitsInVain(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "net")
@@ -100,14 +100,15 @@ func TestSendWaitsInVain(t *testing.T) {
 	g, err := home.ReadGenesis(dir)
 	require.NoError(t, err)
 	for name, tc := range map[string]struct {
-		answer func(id string) string // to GET /tx; empty: 404
-		want   string
+		answer  func(id string) string // to GET /tx; empty: 404
+		want    string
+		timeout string
 	}{
-		"refused":   {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"refused","reason":"too late"}`, id) }, "was refused: too late"},
-		"retrying":  {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"refused","retrying":true}`, id) }, "the node has ended its events"},
-		"skipped":   {func(string) string { return `{"stage":"refused","searched_from":78}` }, "may be in a block below 78"},
-		"forgotten": {func(string) string { return "" }, "was accepted, but the node has forgotten it"},
-		"ended":     {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"pending"}`, id) }, "the node has ended its events"},
+		"refused":   {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"refused","reason":"too late"}`, id) }, "was refused: too late", "0s"},
+		"retrying":  {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"refused","retrying":true}`, id) }, "300ms have passed; it may have run", "300ms"},
+		"skipped":   {func(string) string { return `{"stage":"refused","searched_from":78}` }, "may be in a block below 78", "0s"},
+		"forgotten": {func(string) string { return "" }, "was accepted, but the node has forgotten it", "0s"},
+		"pending":   {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"pending"}`, id) }, "300ms have passed; it may have run", "300ms"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var posted atomic.Bool
@@ -133,7 +134,7 @@ func TestSendWaitsInVain(t *testing.T) {
 			})
 			server := httptest.NewServer(mux)
 			defer server.Close()
-			status, _, stderr := command(t.Context(), sendArgs(dir, server.URL, "--wait")...)
+			status, _, stderr := command(t.Context(), sendArgs(dir, server.URL, "--wait", "--timeout", tc.timeout)...)
 			require.Equal(t, 1, status)
 			require.Contains(t, stderr, tc.want)
 		})

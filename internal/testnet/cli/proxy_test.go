@@ -173,7 +173,7 @@ func TestEqualCommandIsNotTakenForARetry(t *testing.T) {
 			w.WriteHeader(http.StatusBadGateway)
 		}))
 		defer server.Close()
-		u.fails(payBob+server.URL, "may have reached")
+		u.fails(payBob+server.URL, "the payment may have been made")
 	}
 	loseAnswer(false)
 	u.ok(payBob + "PORT")

@@ -261,7 +261,13 @@ func (p payer) attempt(ctx context.Context, t signed, salted, mayWait bool) erro
 	if salted {
 		return p.postSalted(ctx, t)
 	}
-	return p.post(ctx, t)
+	err := p.post(ctx, t)
+	// A lookup could not settle this, since another wallet's equal payment has the same hash.
+	if api.MayHaveArrived(err) && !errors.Is(err, api.ErrDuplicate) {
+		return fmt.Errorf("%w; the payment may have been made: check transaction %v with tx show before you pay again, "+
+			"or repeat it with tx sign --nonce %d and tx submit", err, t.Hash, t.Nonce)
+	}
+	return err
 }
 
 func (p payer) post(ctx context.Context, t signed) error {
@@ -301,9 +307,11 @@ func (p payer) postSalted(ctx context.Context, t signed) error {
 		return fmt.Errorf("%w; if a proxy may have given transaction %v to another node, check it with tx show before you send a corrected one", err, t.Hash)
 	}
 	if saved {
-		return fmt.Errorf("%w; transaction %v may have reached another node, so repeat only the same command, which looks for it first", err, t.Hash)
+		return fmt.Errorf("%w; the payment may have been made, since transaction %v may have reached this or another node: "+
+			"check it with tx show, or repeat only the same command, which looks for it first", err, t.Hash)
 	}
-	return fmt.Errorf("%w; transaction %v may have reached another node, so repeat it only with tx sign --nonce %d", err, t.Hash, t.Nonce)
+	return fmt.Errorf("%w; the payment may have been made, since transaction %v may have reached this or another node: "+
+		"check it with tx show, or repeat it only with tx sign --nonce %d", err, t.Hash, t.Nonce)
 }
 
 func (p payer) hasArrived(ctx context.Context, t signed) (bool, error) {
