@@ -47,10 +47,11 @@ func attachedNodes(args []string) (nodes []dashboard.Node, _ error) {
 	if len(args) == 0 {
 		args = []string{nodeDefault}
 	}
-	for text := range strings.SplitSeq(strings.Join(args, ","), ",") {
-		if strings.Contains(text, "@") {
-			return nil, errors.New("a node's URL must not hold a user or password, because the page shows it")
-		}
+	list := strings.Join(args, ",")
+	if strings.Contains(list, "@") { // before the split, since a password may hold a comma
+		return nil, errors.New("a node's URL must not hold a user or password, because the page shows it")
+	}
+	for text := range strings.SplitSeq(list, ",") {
 		client, err := api.NewClient(nodeURL(strings.TrimSpace(text)))
 		if err != nil {
 			return nil, err

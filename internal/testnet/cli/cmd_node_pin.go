@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/redact"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/replica"
@@ -22,7 +23,7 @@ func (o nodeOptions) pinBlock(ctx context.Context, cfg *replica.Config) (err err
 		err = cfg.JoinBlock.UnmarshalText([]byte(o.joinBlock))
 	}
 	if err != nil {
-		return fmt.Errorf("--join-block %.100q: want a block's hash, or the URL of a running node: %w", o.joinBlock, err)
+		return fmt.Errorf("--join-block %.100q: want a block's hash, or the URL of a running node: %w", redact.URL(o.joinBlock), err)
 	}
 	return nil
 }

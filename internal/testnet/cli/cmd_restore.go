@@ -72,73 +72,116 @@ func (p *program) newRestore() *cobra.Command {
 	return cmd
 }
 
+// restore rebuilds the node's store. If that fails, a store that --replace has moved aside is put back.
 func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err error) {
-	switch {
-	case o.skew <= 0:
-		return sum, fmt.Errorf("--clock-skew %v: want more than 0", o.skew)
-	case o.era > 0 && !o.unsafe:
-		return sum, fmt.Errorf("--era %d: only a restore of all members, with --unsafe-allow-old, begins an era", o.era)
-	case o.timeout < 0:
-		return sum, fmt.Errorf("--timeout %v: want 0 or more", o.timeout)
+	if err := o.checkFlags(); err != nil {
+		return sum, err
 	}
 	n, err := folder.Load(o.app, o.home, o.data, home.NodeConfig{})
-	if err != nil && !errors.Is(err, home.ErrNoStore) {
+	if err != nil && !errors.Is(err, home.ErrNoStore) { // a lost store is the usual reason for a restore
 		return sum, err
 	}
 	o.follower = !folder.CanVote(ctx, o.app, n)
-	if o.data == "" || folder.DataElsewhere(o.home) != "" { // a read-only folder may keep an old store for ever
-		if err := folder.CheckPlace(o.place()); err != nil {
-			return sum, err
-		}
+	if err := o.checkPlace(); err != nil {
+		return sum, err
 	}
 	if err := o.checkSource(ctx, n); err != nil {
-		return sum, err
+		return sum, adviseRestore(err, n)
 	}
-	if err := os.MkdirAll(o.dataDir(), 0o700); err != nil {
-		return sum, err
-	}
-	if err := checkStoppedThoroughly(ctx, o.place()); err != nil {
-		return sum, fmt.Errorf("stop the node first: %w", err)
-	}
-	unlock, err := folder.LockPlace(o.place())
+	unlock, err := o.lockStopped(ctx)
 	if err != nil {
-		return sum, fmt.Errorf("stop the node first: %w", err)
+		return sum, err
 	}
 	defer unlock()
-	if err := folder.InheritGeneration(o.place()); err != nil {
+	if err := o.makeRoom(ctx, n); err != nil {
 		return sum, err
 	}
-	if o.replace {
-		if err := o.checkEraUnused(ctx); err != nil {
-			return sum, err
+	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
+		sum, err = o.fill(ctx, st, o.recoveryConfig(n), n)
+		return err
+	})
+	if err != nil {
+		if o.oldStore != "" {
+			o.undoMove(n.Store())
 		}
-		if err := o.moveAside(n.Store()); err != nil {
-			return sum, err
-		}
+		return sum, adviseRestore(err, n)
 	}
-	cfg := recovery.Config{
+	// Only success removes the note, so that a repeat accepts the checkpoint that this attempt has asked for.
+	return sum, os.Remove(filepath.Join(o.dataDir(), stoppedFile))
+}
+
+func (o *restoreOptions) checkFlags() error {
+	switch {
+	case o.skew <= 0:
+		return fmt.Errorf("--clock-skew %v: want more than 0", o.skew)
+	case o.era > 0 && !o.unsafe:
+		return fmt.Errorf("--era %d: only a restore of all members, with --unsafe-allow-old, begins an era", o.era)
+	case o.timeout < 0:
+		return fmt.Errorf("--timeout %v: want 0 or more", o.timeout)
+	}
+	return nil
+}
+
+// checkPlace refuses a forgotten or mistyped --data-dir, which would give the node a second store.
+func (o *restoreOptions) checkPlace() error {
+	leavesFolder := o.data != "" && folder.DataElsewhere(o.home) == ""
+	if leavesFolder { // a read-only folder may keep an old store for ever
+		return nil
+	}
+	return folder.CheckPlace(o.place())
+}
+
+// lockStopped refuses a running node, and keeps it from starting until unlock is called.
+func (o *restoreOptions) lockStopped(ctx context.Context) (unlock func(), _ error) {
+	if err := os.MkdirAll(o.dataDir(), 0o700); err != nil { // a new disk has no directory to lock
+		return nil, err
+	}
+	err := checkStoppedThoroughly(ctx, o.place()) // the lock of a node in a container may not be visible here
+	if err == nil {
+		unlock, err = folder.LockPlace(o.place())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("stop the node first: %w", err)
+	}
+	return unlock, nil
+}
+
+// makeRoom prepares the data directory for a new store. The caller holds its lock.
+func (o *restoreOptions) makeRoom(ctx context.Context, n home.Node) error {
+	// In a new data directory, the restored store must count as newer than the one in the folder.
+	if err := folder.InheritGeneration(o.place()); err != nil {
+		return err
+	}
+	if !o.replace {
+		return nil
+	}
+	if err := o.checkEraUnused(ctx); err != nil {
+		return err
+	}
+	return o.moveAside(n.Store())
+}
+
+func (o *restoreOptions) recoveryConfig(n home.Node) recovery.Config {
+	return recovery.Config{
 		Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: folder.GuardFile(o.dataDir()),
 		Unsafe: o.unsafe, Follower: o.follower, Era: o.era, RequireEra: o.app.Defaults.RequireEra,
 		LogEra: o.app.Defaults.LogEra && o.node == "", // a running node keeps its store, and so its history
 	}
-	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
-		sum, err = o.fill(ctx, st, cfg, n)
-		return err
-	})
-	if err != nil && o.oldStore != "" {
-		o.undoMove(n.Store())
-	}
+}
+
+// adviseRestore adds to the error of a restore what to do next.
+func adviseRestore(err error, n home.Node) error {
 	switch {
 	case errors.Is(err, store.ErrNotEmpty), errors.Is(err, pebble.ErrCorrupt), errors.Is(err, pebble.ErrForeign):
-		return sum, fmt.Errorf("%w; restore overwrites no store: move %s aside first, or add --replace", err, n.Store())
+		return fmt.Errorf("%w; restore overwrites no store: move %s aside first, or add --replace", err, n.Store())
 	case errors.Is(err, host.ErrEra):
-		return sum, fmt.Errorf("%w; repeat this command with --era", err)
+		return fmt.Errorf("%w; repeat this command with --era", err)
 	case errors.Is(err, recovery.ErrTooOld):
-		return sum, fmt.Errorf("%w; take one from another member after that time and repeat this command, or see --help", err)
-	case err != nil:
-		return sum, err
+		return fmt.Errorf("%w; take one from another member after that time and repeat this command, or see --help", err)
+	case errors.Is(err, errPublicPort):
+		return fmt.Errorf("%w: run store checkpoint on that node's machine, copy the file here, and give it with --from", err)
 	}
-	return sum, os.Remove(filepath.Join(o.dataDir(), stoppedFile))
+	return err
 }
 
 // fill restores st and makes it the node's own.
@@ -232,7 +275,7 @@ func (o *restoreOptions) awaitNewBlocks(ctx context.Context, n *api.Client, cfg 
 	inform(o.program, fmt.Sprintf("%s: waiting for %s blocks from slot %d on, decided without this node", o.app.Name, wanted, safe))
 	o.progress.Step(ctx, o.stderr, "Waiting for blocks", 0)
 	ctx, cancel := withTimeout(ctx, limit,
-		fmt.Errorf("%s has no such blocks after %v: the other members need a quorum (see --help)", o.node, limit))
+		fmt.Errorf("%s has no such blocks after %v: the other members need a quorum (see --help)", n, limit))
 	defer cancel()
 	for status, err := range n.Watch(ctx) {
 		if ctx.Err() != nil {

@@ -83,8 +83,11 @@ func (o *restoreOptions) sourceProtocol(ctx context.Context, g chain.Genesis) (p
 	if o.node != "" {
 		err = withNode(o.node, func(n *api.Client) error {
 			status, err := folder.SameNetwork(ctx, n, o.home)
+			if err != nil {
+				return err
+			}
 			protocol = status.Consensus
-			return err
+			return checkServesCheckpoints(ctx, n, status)
 		})
 		return protocol, err
 	}
@@ -100,6 +103,18 @@ func (o *restoreOptions) sourceProtocol(ctx context.Context, g chain.Genesis) (p
 		return "", fmt.Errorf("--from %s: %w", o.file, err)
 	}
 	return protocol, nil
+}
+
+// checkServesCheckpoints refuses a public port now, instead of after the wait for new blocks.
+func checkServesCheckpoints(ctx context.Context, n *api.Client, status api.Status) error {
+	if status.PID != 0 { // a public port withholds it, and any other would begin to write a checkpoint
+		return nil
+	}
+	r, err := openCheckpoint(ctx, n)
+	if err != nil {
+		return err
+	}
+	return r.Close()
 }
 
 // excerpt is a store that drops all but the records of node.StoredConsensus and app.ReadLastBlock.

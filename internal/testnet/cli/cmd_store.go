@@ -6,15 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodkit/synod/internal/redact"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/internal/testnet/payment"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/store/pebble"
 )
@@ -113,7 +116,7 @@ func (p *program) newVerify() *cobra.Command {
 	cmd := &cobra.Command{Use: "verify (--node URL | --home DIR | --from FILE)", Short: "Read a whole store or checkpoint and check it"}
 	cmd.Flags().StringVar(&o.file, "from", "", "checkpoint file")
 	describe := func() storeLine {
-		return storeLine{Result: "verified", outcome: "Verified all entries, and found no damage.", place: cmp.Or(o.file, o.node, o.dataDir())}
+		return storeLine{Result: "verified", outcome: "Verified all entries, and found no damage.", place: cmp.Or(o.file, redact.URL(o.node), o.dataDir())}
 	}
 	return o.command(cmd, describe, o.verify, "node", "home", "from")
 }
@@ -138,9 +141,20 @@ func (o *storeOptions) read(ctx context.Context, f func(io.Reader) (store.Summar
 		}
 		err = consume(os.Open(o.file))
 	} else {
-		err = withNode(o.node, func(n *api.Client) error { return consume(n.Checkpoint(ctx)) })
+		err = withNode(o.node, func(n *api.Client) error { return consume(openCheckpoint(ctx, n)) })
 	}
 	return sum, err
+}
+
+var errPublicPort = errors.New("a public port serves no checkpoints, only a node's --http port does")
+
+// openCheckpoint is n.Checkpoint with the usual reason for a missing route.
+func openCheckpoint(ctx context.Context, n *api.Client) (io.ReadCloser, error) {
+	r, err := n.Checkpoint(ctx)
+	if payment.HasStatus(err, http.StatusNotFound) {
+		return nil, fmt.Errorf("%w; %w", err, errPublicPort)
+	}
+	return r, err
 }
 
 func (o *storeOptions) verify(ctx context.Context) (store.Summary, error) {
