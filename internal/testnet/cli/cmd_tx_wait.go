@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"time"
 
@@ -33,6 +34,9 @@ func (o sendOptions) await(ctx context.Context, n *api.Client, raw []byte, warn 
 			if err != nil && ctx.Err() != nil {
 				break
 			}
+			if isUnanswered(err) { // a frozen node may go on, so only --timeout ends the wait for it
+				break
+			}
 			if err != nil {
 				return t, err
 			}
@@ -48,6 +52,12 @@ func (o sendOptions) await(ctx context.Context, n *api.Client, raw []byte, warn 
 		_ = env.Sleep(ctx, rewatchPause) // the loop's condition reports its error
 	}
 	return api.Tx{}, fmt.Errorf("is not in a block yet: %w", context.Cause(ctx))
+}
+
+// isUnanswered reports whether a request has timed out on a connection that was accepted.
+func isUnanswered(err error) bool {
+	failed, ok := errors.AsType[net.Error](err)
+	return ok && failed.Timeout() && api.MayHaveArrived(err)
 }
 
 // findOrResend returns the status of a transaction. It sends an unknown one again, since a public port

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,10 +11,12 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/cointest"
 )
@@ -62,6 +65,29 @@ func TestWaitRepeatsRequestsThatAProxyFails(t *testing.T) {
 			require.Equal(t, api.Included, got.Stage, name)
 		})
 	}
+}
+
+// frozenUntil is a node whose requests time out before that moment, and which has included everything after it.
+type frozenUntil time.Time
+
+func (thaw frozenUntil) RoundTrip(r *http.Request) (*http.Response, error) {
+	if env.Now(r.Context()).Before(time.Time(thaw)) {
+		return nil, cmp.Or(env.Sleep(r.Context(), 15*time.Second), os.ErrDeadlineExceeded)
+	}
+	return directHandler(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"stage":%q}`, api.Included) }).RoundTrip(r)
+}
+
+func TestWaitOutlastsAFrozenNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, err := api.NewClient("http://127.0.0.1:1")
+		require.NoError(t, err)
+		n.HTTP().Transport = frozenUntil(env.Now(t.Context()).Add(10 * time.Minute))
+		_, err = sendOptions{timeout: 5 * time.Minute}.await(t.Context(), n, []byte{0}, t.Errorf)
+		require.ErrorContains(t, err, "5m0s have passed")
+		got, err := sendOptions{}.await(t.Context(), n, []byte{0}, t.Errorf)
+		require.NoError(t, err)
+		require.Equal(t, api.Included, got.Stage)
+	})
 }
 
 // lostAnswers returns the ways in which a proxy fails after it has passed a request on.
