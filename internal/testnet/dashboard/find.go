@@ -52,7 +52,7 @@ func (d *Dashboard) find(r *http.Request) (found, error) {
 			return found{}, err
 		}
 		for _, n := range worthAsking(nodes, r.FormValue("node"), kind) {
-			switch raw, err := lookUp(ctx, n.Node, path); {
+			switch raw, err := lookUp(ctx, n.Node, kind, id, path); {
 			case err == nil:
 				text, err := json.MarshalIndent(raw, "", "  ")
 				return found{kind, n.Name, string(text)}, err
@@ -107,15 +107,21 @@ func worthAsking(nodes []nodeState, preferred, kind string) (out []nodeState) {
 }
 
 // lookUp returns a node's answer as it is, except that it adds their states to the validators.
-func lookUp(ctx context.Context, n Node, path string) (json.RawMessage, error) {
-	if path != "/validators" {
-		return ask[json.RawMessage](ctx, n, path)
+func lookUp(ctx context.Context, n Node, kind, id, path string) (json.RawMessage, error) {
+	switch kind {
+	case "validators":
+		return asJSON(askWith(ctx, n, roster.Read))
+	case "query": // Query notices a key that a proxy has changed
+		return asJSON(askWith(ctx, n, func(ctx context.Context, c *api.Client) (api.Value, error) { return c.Query(ctx, id, "") }))
 	}
-	all, err := askWith(ctx, n, roster.Read)
+	return ask[json.RawMessage](ctx, n, path)
+}
+
+func asJSON[T any](answer T, err error) (json.RawMessage, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(all)
+	return json.Marshal(answer)
 }
 
 // ask gets one route of a node.
