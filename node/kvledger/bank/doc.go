@@ -2,7 +2,8 @@
 //
 // List [Tables] in App.Tables, call [Charge] in App.Charge, and use [Balance] as App.Balance. The
 // functions check funds but not authority: pass Context.Sender as the payer, never a key that the
-// transaction merely names. The balances of all accounts and pools always add up to [Supply].
+// transaction merely names. If a sender chooses a pool, derive it with [Pool.For]. The balances of all
+// accounts and pools always add up to [Supply].
 //
 // Each movement of more than zero tokens emits one event: "transfer" with payer, payee and amount,
 // or "mint" or "burn" with holder and amount. A key appears in hexadecimal, and a pool by its name.

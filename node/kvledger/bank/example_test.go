@@ -13,30 +13,39 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// A pool holds tokens on the application's terms.
+const vaults bank.Pool = "vaults"
+
+type deposit struct {
+	Vault  string
+	Amount uint64
+}
+
+func payIn(c *kvledger.Context, x deposit) error {
+	return bank.Send(c, c.Sender, vaults.For(x.Vault), x.Amount)
+}
+
+// A pool holds tokens on the application's terms. Here each vault has one, under a name that its user chooses.
 func Example() {
-	const escrow bank.Pool = "escrow"
 	alice := sign.KeyFromSeed([32]byte{1}).Public()
-	type deposit struct{ Amount uint64 }
 	app := kvledger.App[deposit]{
-		Name: "escrow", Rules: 1, Tables: bank.Tables(),
+		Name: "vaults", Rules: 1, Tables: bank.Tables(),
 		Init:    func(c *kvledger.Context, _ kvledger.Genesis) error { return bank.Mint(c, alice, 100) },
-		Execute: func(c *kvledger.Context, x deposit) error { return bank.Send(c, c.Sender, escrow, x.Amount) },
+		Execute: payIn,
 	}
-	g := chain.Genesis{Network: "escrow", Start: time.Unix(2e9, 0).UTC(), SlotLength: time.Second, Keys: [][]byte{alice[:]}}
+	g := chain.Genesis{Network: "vaults", Start: time.Unix(2e9, 0).UTC(), SlotLength: time.Second, Keys: [][]byte{alice[:]}}
 	cfg, err := app.Open(context.Background(), spec.Node{Genesis: g, Store: store.NewMemory()})
 	if err != nil {
 		panic(err)
 	}
 	_ = cfg.Initial.View(func(c *kvledger.Context) error { // a view discards its changes
 		c.Sender = alice
-		fmt.Println(app.Execute(c, deposit{70}))
-		fmt.Println(app.Execute(c, deposit{70}))
-		fmt.Println(bank.Balance(c, alice), bank.Balance(c, escrow), bank.Supply(c))
+		fmt.Println(app.Execute(c, deposit{"fees", 70}))
+		fmt.Println(app.Execute(c, deposit{"fees", 70}))
+		fmt.Println(bank.Balance(c, alice), bank.Balance(c, vaults.For("fees")), bank.Balance(c, bank.Fees), bank.Supply(c))
 		return nil
 	})
 	// Output:
 	// <nil>
 	// insufficient funds: the balance is 30, want 70
-	// 30 70 100
+	// 30 70 0 100
 }
