@@ -15,6 +15,9 @@ import (
 // Freeze records this version, so that [Chain.CheckVersion] fails on any later edit. Call it only when
 // the user asks for it, before a network runs the version. It refuses a copy with the mistakes that
 // CheckVersion names, and never replaces a record.
+//
+// It also refuses a version without App.Migrate that cannot decode a sample entry of a table of
+// App.Previous or, under Rules 1, lacks such a table. Any Migrate ends that refusal.
 func (c *Chain[T]) Freeze() {
 	c.t.Helper()
 	c.must("freezing the version", c.freeze(versionOf(c.app)))
@@ -38,6 +41,10 @@ func (c *Chain[T]) CheckVersion() {
 func (b *blocks) freeze(v version) error {
 	dir, err := b.inspect(v)
 	if err != nil || exists(recordOf(dir)) {
+		return err
+	}
+	// CheckVersion leaves this out, since a version that was frozen without it may run already.
+	if err := v.checkTablesKept(); err != nil {
 		return err
 	}
 	now, err := takeFingerprint(dir, b.tip.Point.Hash)

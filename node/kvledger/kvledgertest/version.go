@@ -11,11 +11,13 @@ import (
 	"github.com/synodkit/synod/node/kvledger"
 )
 
-// version holds the fields of an App that the next version must not keep.
+// version holds the fields of an App that are compared with those of the version before.
 type version struct {
 	number    uint64
 	upgradeAt uint64
 	migration string // as from nameOf
+	rules     uint64
+	tables    []table
 	previous  kvledger.Release
 }
 
@@ -27,6 +29,8 @@ func versionOf(release kvledger.Release) version {
 		number:    app.FieldByName("Version").Uint(),
 		upgradeAt: app.FieldByName("UpgradeAt").Uint(),
 		migration: nameOf(app.FieldByName("Migrate")),
+		rules:     app.FieldByName("Rules").Uint(),
+		tables:    tablesOf(app.FieldByName("Tables")),
 		previous:  previous,
 	}
 }
