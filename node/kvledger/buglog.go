@@ -18,6 +18,7 @@ type bugLog struct {
 	mu         sync.Mutex
 	resumeAt   int64
 	suppressed uint64
+	leftBehind uint32 // the last version whose tables were reported
 }
 
 func (l *bugLog) report(block head, tx chain.Hash, cause error) {
@@ -31,6 +32,20 @@ func (l *bugLog) report(block head, tx chain.Hash, cause error) {
 		"height", uint64(block.Height), "tx", tx.String(), "suppressed", l.suppressed, "cause", withStack(cause).Error())
 	l.resumeAt = block.Time + bugLogPause
 	l.suppressed = 0
+}
+
+// reportLeftBehind logs the tables whose entries the first block of a version makes unreachable. It does
+// so once, although a node may execute that block in several rounds.
+func (l *bugLog) reportLeftBehind(block head, tables []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(tables) == 0 || l.leftBehind == block.Version {
+		return
+	}
+	l.leftBehind = block.Version
+	cmp.Or(l.logger, slog.Default()).Error("the upgrade leaves entries in tables that App.Tables no longer lists; "+
+		"they stay in the state, where a later App.Migrate can move or delete them",
+		"height", uint64(block.Height), "version", block.Version, "tables", tables)
 }
 
 // explain logs the text of an ordinary error, which a receipt cannot hold because nodes might differ in it.

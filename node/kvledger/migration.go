@@ -68,6 +68,25 @@ func (r *rules) enterVersion(c *Context) error {
 	return nil
 }
 
+// tablesLeftBehind returns the tables of App.Previous that have entries, but that this version cannot use.
+func (r *rules) tablesLeftBehind(c *Context) (names []string) {
+	if r.level == 0 || r.previous == nil { // under Rules 0 a version may use a table that it does not list
+		return nil
+	}
+	// The answer is only logged, so a failed read must not fail the block.
+	_ = c.call(unlimited, func(c *Context) error {
+		for _, t := range r.previous.tables {
+			name := t.schema().name
+			_, kept := r.listed[name]
+			if !kept && len(openTable(c, name).index().Seek("")) > 0 {
+				names = append(names, name)
+			}
+		}
+		return nil
+	})
+	return names
+}
+
 // checkEntries decodes each table that may have changed, and the first entries of the others.
 func (r *rules) checkEntries(c *Context, mayHaveChanged func(schema) bool) {
 	if r.level == 0 {
