@@ -5,10 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/synodkit/synod/internal/grouping"
 )
 
-// Flags makes every integer flag of cmd and its subcommands ignore leading zeros. The explicit
-// prefixes 0x, 0o and 0b keep their meaning. Call it after all flags are defined.
+// Flags makes every integer flag of cmd and its subcommands ignore leading zeros, and take commas
+// as [grouping.Remove] does. The explicit prefixes 0x, 0o and 0b keep their meaning. Call it after all
+// flags are defined.
 func Flags(cmd *cobra.Command) {
 	integer := regexp.MustCompile(`^u?int\d*$`)
 	wrap := func(f *pflag.Flag) {
@@ -25,7 +28,11 @@ func Flags(cmd *cobra.Command) {
 
 type value struct{ pflag.Value }
 
-// Set parses text without its leading zeros.
+// Set parses text without its commas and leading zeros.
 func (v value) Set(text string) error {
+	text, err := grouping.Remove(text)
+	if err != nil {
+		return err
+	}
 	return v.Value.Set(regexp.MustCompile(`^([+-]?)(?:0_?)+(\d[\d_]*)$`).ReplaceAllString(text, "$1$2"))
 }

@@ -1,3 +1,3 @@
-// Package decimal makes the integer flags of a command read 010 as ten. The flag libraries follow
-// Go's syntax, in which a leading zero means octal.
+// Package decimal makes the integer flags of a command read 010 as ten, and 1,000,000 as a million.
+// The flag libraries follow Go's syntax, in which a leading zero means octal.
 package decimal
