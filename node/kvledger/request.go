@@ -68,7 +68,7 @@ func (r *request) setOption(option string) error {
 
 // parseKey returns a pointer to a key.
 func (s schema) parseKey(text string, encoded bool) (any, error) {
-	parse := parseText
+	parse := parseInput
 	if encoded {
 		parse = parseEncodedKey
 	}

@@ -53,7 +53,7 @@ func parseOptional(text string, v reflect.Value) error {
 		return nil
 	}
 	v.Set(reflect.New(v.Type().Elem()))
-	return parseText(text, v.Elem())
+	return parseInput(text, v.Elem())
 }
 
 func parseJSON(text string, v reflect.Value) error {
