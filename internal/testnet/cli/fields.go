@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/synodkit/synod/internal/grouping"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
@@ -57,7 +58,8 @@ func flagOf(field spec.Field) *pflag.Flag {
 	var f pflag.FlagSet
 	switch {
 	case field.Kind == spec.Number:
-		f.Uint64(field.Name, spec.Args{field.Name: field.Default}.Number(field.Name), field.Help)
+		preset, _ := grouping.Remove(field.Default) // App.CheckArgs reports a faulty default
+		f.Uint64(field.Name, spec.Args{field.Name: preset}.Number(field.Name), field.Help)
 	case field.Boolean:
 		f.VarPF(new(booleanField(field.Default)), field.Name, "", field.Help).NoOptDefVal = "true"
 	default:

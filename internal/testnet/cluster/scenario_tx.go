@@ -71,7 +71,13 @@ func (t txStep) resolve(keyOf func(name string) sign.PrivateKey) (spec.Args, err
 			args[f.Name] = t.app.Address(key.Public())
 		}
 	}
-	return t.app.CheckAction(t.action, args)
+	return t.app.CheckActionWithNames(t.action, args, func(text string) (string, error) {
+		key := keyOf(text)
+		if key.IsZero() || home.CheckName(text) != nil { // a mistyped address should fail before the run
+			return text, nil
+		}
+		return t.app.Address(key.Public()), nil
+	})
 }
 
 // key returns the key of an account or a node, or zero.

@@ -219,7 +219,7 @@ type Draft struct {
 	given   spec.Args // as typed, without defaults
 }
 
-// Draft checks a transaction. The sender and the values of address fields may be names of keys.
+// Draft checks a transaction. The sender and each address among the arguments may be the name of a key.
 func (w Wallet) Draft(action, from string, args spec.Args) (d Draft, err error) {
 	if d.action, err = w.action(action); err != nil {
 		return d, err
@@ -259,7 +259,7 @@ func (w Wallet) checkArgs(action spec.Action, args spec.Args) (_ spec.Args, err 
 			}
 		}
 	}
-	return w.App.CheckAction(action, args)
+	return w.App.CheckActionWithNames(action, args, w.Address)
 }
 
 // inEachVersion returns what a draft's command signs for each version of the ledger, with that version's
