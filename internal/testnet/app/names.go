@@ -1,6 +1,9 @@
 package app
 
-import "github.com/synodkit/synod/node/testnet/spec"
+import (
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/node/testnet/spec"
+)
 
 // CheckActionWithNames is CheckAction for text fields in which the name of a key may stand for an
 // address, as in a list in JSON. addressOf gets each such text but a key in hexadecimal.
@@ -10,7 +13,8 @@ func (a *App) CheckActionWithNames(action spec.Action, given spec.Args, addressO
 		return args, err
 	}
 	args, err = action.ReplaceAddresses(args, func(text string) (string, error) {
-		if _, isKey := a.keyOf(text); isKey { // a ledger may take upper-case digits here
+		// A ledger may read such a key here, in either case of letters, even if its addresses have another form.
+		if new(sign.PublicKey).UnmarshalText([]byte(text)) == nil {
 			return text, nil
 		}
 		return addressOf(text)

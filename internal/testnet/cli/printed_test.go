@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -29,10 +30,14 @@ type motion struct {
 	Chair   *sign.PublicKey
 }
 
+func councilLedger() spec.Ledger[kvledger.State, kvledger.Tx] {
+	return kvledger.App[motion]{Name: "council", Rules: 1, Execute: func(*kvledger.Context, motion) error { return nil }}.Spec()
+}
+
 // newCouncil returns the user of a program that has only hexadecimal addresses.
 func newCouncil(t *testing.T) *walletUser {
 	t.Parallel()
-	a, err := app.New(kvledger.App[motion]{Name: "council", Rules: 1, Execute: func(*kvledger.Context, motion) error { return nil }}.Spec())
+	a, err := app.New(councilLedger())
 	require.NoError(t, err)
 	u := &walletUser{T: t, app: a, dir: t.TempDir()}
 	u.ok("init --out DIR/net --seed 1 --nodes 1")
@@ -60,6 +65,25 @@ func TestNamesOfKeysWorkWithinJSON(t *testing.T) {
 	u.ok("scenario --simulate DIR/names.yaml")
 }
 
+func TestKeyWithinJSONSuitsALedgerWithItsOwnAddresses(t *testing.T) {
+	u := newCouncil(t)
+	line := signOffline + fmt.Sprintf("--amount 1 --members [%q]", sign.KeyFromSeed([32]byte{1}).Public().String())
+	want := u.ok(line)
+
+	l := councilLedger()
+	l.Wallet.Address = func(key sign.PublicKey) string { return "own" + key.String() }
+	l.Wallet.CheckAddress = func(text string) error {
+		if !strings.HasPrefix(text, "own") {
+			return errors.New("want the prefix own")
+		}
+		return nil
+	}
+	var err error
+	u.app, err = app.New(l)
+	require.NoError(t, err)
+	require.Equal(t, want, u.ok(line))
+}
+
 func TestNumbersMayHaveCommas(t *testing.T) {
 	u := newCouncil(t)
 	const line = "tx sign --home DIR/net --from alice --nonce @ --amount @ --fee @"
@@ -84,10 +108,13 @@ func TestNumbersMayHaveCommas(t *testing.T) {
 }
 
 type (
+	// wax is hexadecimal in JSON, which passes for base64.
 	wax []byte
 	// spelled has a text of its own, which passes for base64.
 	spelled []byte
 )
+
+func (w wax) MarshalJSON() ([]byte, error) { return fmt.Appendf(nil, `"%x"`, []byte(w)), nil }
 
 func (s spelled) MarshalText() ([]byte, error) { return s, nil }
 

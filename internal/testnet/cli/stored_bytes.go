@@ -2,7 +2,6 @@ package cli
 
 import (
 	"encoding/base64"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -10,15 +9,16 @@ import (
 )
 
 // storedBytes returns the bytes of a table's value, which its JSON has in base64 or as a list of numbers.
-// It reports false for any other type, and for bytes with a text form of their own.
+// It reports false for any other type, and for bytes that may have a form of their own.
 func storedBytes(schema spec.Schema, v jsonValue, typeName string) (raw []byte, ok bool) {
 	t := schema.Types[typeName]
 	if t.Kind != "bytes" || v.null || strings.HasPrefix(typeName, "key ") { // a query needs a key as it is
 		return nil, false
 	}
 	if t.Length == nil {
+		// A named type may have JSON of its own that passes for base64, and the schema does not say so.
 		raw, err := base64.StdEncoding.DecodeString(v.text)
-		return raw, err == nil && v.opener == 0 && isBase64(schema, typeName)
+		return raw, err == nil && v.opener == 0 && typeName == "[]uint8"
 	}
 	for _, m := range v.members {
 		n, err := strconv.ParseUint(m.text, 10, 8)
@@ -28,13 +28,4 @@ func storedBytes(schema spec.Schema, v jsonValue, typeName string) (raw []byte, 
 		raw = append(raw, byte(n))
 	}
 	return raw, v.opener == '[' && len(raw) == *t.Length
-}
-
-// isBase64 reports whether a slice of bytes is known to have no text form of its own, which could pass
-// for base64. Of a named type, the schema says that only where a flag has it.
-func isBase64(schema spec.Schema, typeName string) bool {
-	isPlainFlag := func(f spec.TypeField) bool { return f.Type == typeName && f.Flag != "" && !f.OwnText }
-	return typeName == "[]uint8" || slices.ContainsFunc(schema.Actions, func(a spec.ActionSchema) bool {
-		return slices.ContainsFunc(schema.Types[a.Type].Fields, isPlainFlag)
-	})
 }
