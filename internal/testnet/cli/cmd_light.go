@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/grouping"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
@@ -152,6 +153,10 @@ func (p *program) lightClient(ctx context.Context, n *api.Client, o lightOptions
 // pinnedBlock completes HEIGHT:HASH with the block's slot, which the hash proves.
 func pinnedBlock(ctx context.Context, source light.Source, pin string) (none chain.Tip, _ error) {
 	number, digits, _ := strings.Cut(pin, ":")
+	number, err := grouping.Remove(number)
+	if err != nil {
+		return none, err
+	}
 	height, err := strconv.ParseUint(number, 10, 64)
 	var hash chain.Hash
 	if err != nil || height == 0 || hash.UnmarshalText([]byte(digits)) != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodkit/synod/internal/grouping"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/up"
@@ -105,6 +106,10 @@ func (p *program) newBlock() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{Use: "block (HEIGHT | HASH | latest)", Short: "Show one block; eight digits of its hash are enough", Args: exactlyOne("block")}
 	namesFlag(cmd, p.app, &dir)
+	cmd.PreRunE = func(_ *cobra.Command, args []string) (err error) { // RunE gets the same slice
+		args[0], err = grouping.Remove(args[0])
+		return err
+	}
 	return lookupPage(p, cmd, "/block/", p.blockText, func(ctx context.Context, n *api.Client, b api.Block) *display.Page {
 		return newValueFormat(ctx, p.app, n, dir).blockPage(b)
 	})

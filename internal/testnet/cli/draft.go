@@ -77,7 +77,7 @@ func (d *drafter) draft(ctx context.Context, url string) (folder.Wallet, folder.
 // The function that reads them warns of addresses that are no keys.
 func (p *program) actionFlags(cmd *cobra.Command, action spec.Action) func() spec.Args {
 	fields := slices.Clone(action.Fields)
-	required := slices.DeleteFunc(slices.Clone(fields), func(f spec.Field) bool { return f.Default != "" })
+	required := slices.DeleteFunc(slices.Clone(fields), func(f spec.Field) bool { return !f.Required() })
 	cmd.Use = strings.Join(append([]string{cmd.Use}, placeholderFlags(action)...), " ")
 	for _, earlier := range p.app.EarlierActions() {
 		if earlier.Name == action.Name {
@@ -104,7 +104,7 @@ func (p *program) actionFlags(cmd *cobra.Command, action spec.Action) func() spe
 // placeholderFlags returns a flag and a placeholder, such as NUMBER, for each required field of an action.
 func placeholderFlags(action spec.Action) (args []string) {
 	for _, f := range action.Fields {
-		if f.Default == "" {
+		if f.Required() {
 			args = append(args, "--"+f.Name, strings.ToUpper(cmp.Or(string(f.Kind), "name")))
 		}
 	}

@@ -67,6 +67,9 @@ func (f valueFormat) txValue(action string, field spec.Field, raw string) string
 	if typeName == "" && field.Kind == spec.Text {
 		return visible(raw)
 	}
+	if f.schema.Types[typeName].Kind == "bytes" { // they are hexadecimal already, which can pass for base64
+		return visible(raw)
+	}
 	return f.inline(f.parseText(raw, typeName), typeName)
 }
 

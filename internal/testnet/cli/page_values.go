@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"encoding/json"
 	"strconv"
 	"strings"
@@ -167,8 +168,12 @@ func (f valueFormat) isRecord(v jsonValue, typeName string) bool {
 	return v.opener == '{' && len(v.members) > 0 && f.schema.Types[f.present(typeName)].Kind != "map"
 }
 
-// inline returns a value as one line.
+// inline returns a value as one line. Bytes are hexadecimal, as a flag takes them. Those within a list
+// or a struct stay as they are, since their flag takes JSON.
 func (f valueFormat) inline(v jsonValue, typeName string) string {
+	if raw, ok := storedBytes(f.schema, v, f.present(typeName)); ok {
+		return visible(hex.EncodeToString(raw))
+	}
 	var out strings.Builder
 	f.writeInline(&out, v, typeName)
 	return out.String()

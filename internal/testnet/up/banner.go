@@ -103,7 +103,7 @@ func (r *run) suggestion(url string) string {
 func ExampleFlags(action spec.Action, account string) (args []string) {
 	examples := map[spec.Kind]string{spec.Address: account, spec.Number: "1", spec.Text: "TEXT"}
 	for _, f := range action.Fields {
-		if f.Default == "" {
+		if f.Required() {
 			args = append(args, "--"+f.Name, cmp.Or(f.Example, examples[f.Kind]))
 		}
 	}

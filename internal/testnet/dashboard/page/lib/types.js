@@ -1,7 +1,7 @@
 // The JSON that the server sends, as far as the page reads it. The Go types document the fields.
 
 /**
- * @typedef {{name: string, help: string, kind: string, default?: string, example?: string}} Field
+ * @typedef {{name: string, help: string, kind: string, default?: string, example?: string, optional?: boolean}} Field
  * @typedef {{name: string, address: string}} NamedAccount
  * @typedef {{network: string, controls: boolean, accounts: ?NamedAccount[], payees: ?NamedAccount[], actions: ?{name: string, fields: ?Field[]}[]}} Network
  * @typedef {{name: string, tables: string[], addresses: Record<string, string[]>} & Partial<import("../synod.js").Schema>} Ledger

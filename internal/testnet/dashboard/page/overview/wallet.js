@@ -9,9 +9,9 @@ import { sendWithFlags, sendWithModule, showError } from "./send.js";
 let builtFrom = "";
 
 /** Like schemaInput, for text that the server reads. @param {Field} field @param {NamedAccount[]} accounts */
-function flagInput({ name, help, kind, default: preset, example }, accounts) {
+function flagInput({ name, help, kind, default: preset, example, optional }, accounts) {
   const input = /** @type {HTMLInputElement} */ (html("input", {
-    "data-field": name, title: help, placeholder: preset, required: !preset && "", list: kind === "address" && "accounts",
+    "data-field": name, title: help, placeholder: preset, required: !preset && !optional && "", list: kind === "address" && "accounts",
     inputmode: kind === "number" && "numeric", value: example ?? (kind === "address" && !preset && accounts[1]?.name),
   }));
   return { name, read: () => input.value || undefined, element: html("label", {}, `${name} `, input) };
