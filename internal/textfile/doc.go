@@ -1,2 +1,3 @@
-// Package textfile reads files as editors save them, and locates mistakes in JSON.
+// Package textfile reads files as editors save them, locates mistakes in JSON, and explains
+// the errors of parsers.
 package textfile

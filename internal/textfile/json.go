@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 )
 
 // Lines maps the fields of an object, and list items such as "peers[1]", to their line numbers.
@@ -58,7 +57,7 @@ func decodeField[T any](field string, value json.RawMessage, into *T) error {
 	d := json.NewDecoder(bytes.NewReader(object))
 	d.DisallowUnknownFields()
 	if err := d.Decode(into); err != nil {
-		return fmt.Errorf("%.80q: %s", field, strings.TrimPrefix(err.Error(), "json: "))
+		return Explain(fmt.Errorf("%.80q: %w", field, err))
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/textfile"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/stm"
 )
@@ -135,7 +136,7 @@ func decode[T any](r *http.Request) (body T, err error) {
 	decoder := json.NewDecoder(r.Body)
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&body); err != nil {
-		return body, invalid("want a JSON object of at most 256 KiB: %w", err)
+		return body, invalid("want a JSON object of at most 256 KiB: %w", textfile.Explain(err))
 	}
 	return body, nil
 }

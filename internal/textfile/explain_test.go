@@ -1,0 +1,53 @@
+package textfile
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/big"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestExplainNamesNothingOfGo(t *testing.T) {
+	type record struct {
+		Small int8
+		Count *uint16
+		List  []sample
+		When  time.Time
+		Large *big.Int
+	}
+	decode := func(text string) error { return json.Unmarshal([]byte(text), new(record)) }
+	_, digit := hex.DecodeString("zz")
+	_, odd := hex.DecodeString("a")
+	_, number := strconv.Atoi("x")
+	_, duration := time.ParseDuration("5")
+	for _, c := range []struct {
+		err  error
+		want string
+	}{
+		{decode(`[]`), "cannot unmarshal array: want an object in braces"},
+		{decode(`{"Small": 1.5}`), "cannot unmarshal number 1.5 in Small: want a whole number of -128 to 127"},
+		{decode(`{"Count": "1"}`), "cannot unmarshal string in Count: want a whole number of 0 to 65535"},
+		{decode(`{"List": {}}`), "cannot unmarshal object in List: want a list in square brackets"},
+		{decode(`{"List": [{"name": 1}]}`), "cannot unmarshal number in List.name: want a text in quotes"},
+		{decode(`{"When": "noon"}`), `"noon": ` + wantTime},
+		{decode(`{"When": 12}`), wantTime},
+		{decode(`{"Large": 1.5}`), `cannot read "1.5" as a whole number`},
+		{digit, `"z" is no hexadecimal digit`},
+		{odd, "the number of hexadecimal digits is odd"},
+		{duration, `missing unit in duration "5"`},
+		{number, `"x": invalid syntax`},
+		{errors.New("line 2: cannot unmarshal !!seq into map[string]struct { Image string }"), "line 2: cannot unmarshal !!seq there"},
+	} {
+		got := Explain(fmt.Errorf("before: %w; after", c.err))
+		require.EqualError(t, got, "before: "+c.want+"; after")
+		require.ErrorIs(t, got, c.err)
+	}
+	require.Same(t, io.EOF, Explain(io.EOF))
+}
