@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/decimal"
+	"github.com/synodkit/synod/internal/usage"
 )
 
 // execute runs the command and returns its exit code.
@@ -62,7 +63,7 @@ func execute(ctx context.Context, protocols catalog.Catalog, args []string, stdo
 	c.SetArgs(args)
 	c.SetOut(stdout)
 	c.SetErr(stderr)
-	if err := c.ExecuteContext(ctx); err != nil {
+	if _, err := usage.Execute(ctx, c); err != nil {
 		fmt.Fprintln(stderr, err)
 		return 1
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/internal/decimal"
+	"github.com/synodkit/synod/internal/usage"
 )
 
 var errSaid = errors.New("said already")
@@ -61,7 +63,7 @@ func execute(args []string, stdout, stderr io.Writer) int {
 	c.SetArgs(args)
 	c.SetOut(stdout)
 	c.SetErr(stderr)
-	err := c.Execute()
+	_, err := usage.Execute(context.Background(), c)
 	if err == nil {
 		return 0
 	}

@@ -41,6 +41,13 @@ func openTerminal(t *testing.T) *pseudoTerminal {
 	return p
 }
 
+// openTerminalOf returns a terminal of a number of columns.
+func openTerminalOf(t *testing.T, columns int) *pseudoTerminal {
+	p := openTerminal(t)
+	require.NoError(t, unix.IoctlSetWinsize(int(p.device.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: uint16(columns)}))
+	return p
+}
+
 func (p *pseudoTerminal) Write(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

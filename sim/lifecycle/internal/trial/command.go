@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/internal/decimal"
+	"github.com/synodkit/synod/internal/textfile"
 )
 
 const (
@@ -73,7 +74,7 @@ func Command(ctx context.Context, program string, subjects []Subject, args []str
 	cmd.SetArgs(append([]string{}, args...)) // with nil, cobra reads os.Args
 	cmd.SetOut(out)
 	cmd.SetErr(out)
-	return cmd.ExecuteContext(ctx)
+	return textfile.Explain(cmd.ExecuteContext(ctx))
 }
 
 func (c *command) complete(subjects []Subject, given func(flag string) bool) (err error) {
