@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/internal/testnet/display"
 )
 
 // version is what the Go toolchain has recorded about this program.
@@ -18,14 +19,24 @@ type version struct {
 	Revision string `json:"revision,omitempty"`
 	Synod    string `json:"synod"`
 	Go       string `json:"go"`
+
+	newestLedger *uint32
 }
 
 func (v version) String() string {
 	return fmt.Sprintf("%s %s (synod %s, %s)", v.Name, v.Version, v.Synod, v.Go)
 }
 
+func (v version) page() *display.Page {
+	page := new(display.Page)
+	page.Line("%s", v)
+	page.Field("Ledger", ledgerVersions(v.newestLedger))
+	return page
+}
+
 func (p *program) version() version {
 	v := version{Name: p.app.Name, Version: "unknown", Synod: process.Version(), Go: runtime.Version()}
+	v.newestLedger = p.app.NewestVersion
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v

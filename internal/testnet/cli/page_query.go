@@ -27,6 +27,7 @@ func (f valueFormat) answerPage(verb, query, value string, height uint64) *displ
 		page.Line("%s %s at block %d.", verb, display.Count(len(entries.members), "entry", "entries"), height)
 		f.addEntries(page, entries.members, table)
 		if next := v.member("next").text; next != "" {
+			page.Blank() // or else an entry with the key "Next page" would look the same
 			page.Whole("Next page", shellWord(next))
 		}
 		return page
@@ -44,15 +45,18 @@ func (f valueFormat) answerPage(verb, query, value string, height uint64) *displ
 
 // shellWord quotes text for a shell. Within plain quotes, the escapes of a page would name another key.
 func shellWord(text string) string {
-	if display.Escape(text) == text {
-		return folder.ShellLine(text)
+	plain := folder.ShellLine(text)
+	// The terminal continues a long word at its left edge, where text with spaces could pass for a field.
+	mayForge := strings.Contains(text, " ") && !display.FitsWhole(plain)
+	if display.Escape(text) == text && !mayForge {
+		return plain
 	}
 	var out strings.Builder
 	for _, r := range text {
 		switch c := string(r); {
 		case r == '\'', r == '\\':
 			out.WriteString(`\` + c)
-		case display.Escape(c) == c:
+		case r != ' ' && display.Escape(c) == c:
 			out.WriteString(c)
 		default:
 			for _, b := range []byte(c) {

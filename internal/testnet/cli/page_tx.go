@@ -19,7 +19,11 @@ import (
 const neverExpires = 1 << 36
 
 // txField is a field of a transaction, as the node gives it and as a person sees it.
-type txField struct{ label, raw, shown string }
+type txField struct {
+	label, raw, shown string
+
+	listed string // shown, for a line that also holds other fields
+}
 
 // txFields returns the action, the sender and the action's fields in their order, without the nonce.
 func (f valueFormat) txFields(t api.Transfer) (fields []txField) {
@@ -38,8 +42,11 @@ func (f valueFormat) txFields(t api.Transfer) (fields []txField) {
 		}
 		delete(left, field.Name)
 		raw := t.Text(field.Name)
-		if shown := f.txValue(t.Text("action"), field, raw); shown != "" {
-			fields = append(fields, txField{labelOf(strings.TrimPrefix(field.Name, "tx_")), raw, shown})
+		if shown := f.txValue(t.Text("action"), field, raw, visible); shown != "" {
+			fields = append(fields, txField{
+				label: labelOf(strings.TrimPrefix(field.Name, "tx_")), raw: raw, shown: shown,
+				listed: f.txValue(t.Text("action"), field, raw, delimited),
+			})
 		}
 	}
 	for _, field := range declared {
@@ -52,25 +59,24 @@ func (f valueFormat) txFields(t api.Transfer) (fields []txField) {
 }
 
 // txValue returns "" for a limit that a transaction does not set.
-func (f valueFormat) txValue(action string, field spec.Field, raw string) string {
+func (f valueFormat) txValue(action string, field spec.Field, raw string, quote quoting) string {
 	switch n, err := strconv.ParseInt(raw, 10, 64); {
 	case field.Kind == spec.Address:
-		return f.address(raw)
+		return f.addressOr(raw, quote)
 	case field.Name == "tx_budget" && raw == "0", field.Name == "tx_expires" && (raw == "0" || n >= neverExpires):
 		return ""
 	case field.Name == "tx_expires" && err == nil:
 		return display.Time(time.Unix(n, 0))
 	case field.Kind == spec.Number, field.Name == "tx_budget":
-		return display.Group(visible(raw))
+		return display.Group(quote(raw))
 	}
 	typeName := f.flagType(action, field.Name)
 	if typeName == "" && field.Kind == spec.Text {
-		return visible(raw)
+		return quote(raw)
 	}
-	if f.schema.Types[typeName].Kind == "bytes" { // they are hexadecimal already, which can pass for base64
-		return visible(raw)
-	}
-	return f.inline(f.parseText(raw, typeName), typeName)
+	var out strings.Builder
+	f.writeInline(&out, f.parseText(raw, typeName), typeName, quote)
+	return out.String()
 }
 
 // flagType returns the type of an action's flag, or "" if it is unknown or has a text of its own.
@@ -101,19 +107,21 @@ func (f valueFormat) addTx(page *display.Page, t api.Transfer) {
 func (f valueFormat) addEvents(page *display.Page, events []api.ResultEvent, fields []txField) {
 	known := map[string]string{}
 	for _, field := range fields {
-		known[field.raw] = field.shown
+		if !display.HasRightToLeft(field.listed) { // an event has no labels that would keep its values in order
+			known[field.raw] = field.listed
+		}
 	}
-	label := "Events"
+	var lines []string
 	for _, e := range events {
 		kind, values := e.Exact()
 		var shown []string
 		for _, value := range values {
-			shown = append(shown, cmp.Or(known[value], f.names[value], visible(value)))
+			shown = append(shown, cmp.Or(known[value], f.names[value], ordered(value)))
 		}
-		text := strings.TrimSuffix(visible(kind)+": "+strings.Join(shown, ", "), ": ")
-		page.Field(label, display.Shorten(text, fieldMax))
-		label = ""
+		text := strings.TrimSuffix(ordered(kind)+": "+strings.Join(shown, ", "), ": ")
+		lines = append(lines, display.Shorten(text, fieldMax))
 	}
+	page.List("Events", lines)
 }
 
 // outcomeOf returns one word for a receipt, or "" without one.

@@ -59,9 +59,15 @@ func detail[T any](ctx context.Context, n *api.Client, path string) (none T) {
 }
 
 // address returns the name of a local key, and any other address with its checksum if it can have one.
-func (f valueFormat) address(address string) string {
-	return cmp.Or(f.names[address], f.app.ChecksumAddress(address), visible(address))
+func (f valueFormat) address(address string) string { return f.addressOr(address, visible) }
+
+// addressOr is address with another form for text that is no address.
+func (f valueFormat) addressOr(address string, quote quoting) string {
+	return cmp.Or(f.names[address], f.app.ChecksumAddress(address), quote(address))
 }
+
+// quoting returns a user's text in the form that its place needs: visible, delimited or ordered.
+type quoting func(text string) string
 
 // visible quotes text whose beginning or end could not be seen.
 func visible(text string) string {
@@ -69,6 +75,28 @@ func visible(text string) string {
 		return strconv.Quote(text)
 	}
 	return text
+}
+
+// delimited is visible for text that shares its line with other values. It also quotes text that could
+// pass for several of them, such as "thanks, amount 900".
+func delimited(text string) string {
+	separates := func(r rune) bool {
+		resembles := r > unicode.MaxASCII && unicode.IsPunct(r) // such as a full-width comma
+		return resembles || strings.ContainsRune(` ,"{}[]`, r)
+	}
+	if strings.ContainsFunc(text, separates) {
+		return strconv.Quote(text)
+	}
+	return visible(text)
+}
+
+// ordered is delimited for text among values without labels. It escapes right-to-left text, since a
+// terminal would show the numbers after it in the opposite order.
+func ordered(text string) string {
+	if display.HasRightToLeft(text) {
+		return strconv.QuoteToASCII(text)
+	}
+	return delimited(text)
 }
 
 // labelOf returns the label of a field or a flag.
@@ -175,24 +203,29 @@ func (f valueFormat) inline(v jsonValue, typeName string) string {
 		return visible(hex.EncodeToString(raw))
 	}
 	var out strings.Builder
-	f.writeInline(&out, v, typeName)
+	f.writeInline(&out, v, typeName, visible)
 	return out.String()
 }
 
-func (f valueFormat) writeInline(out *strings.Builder, v jsonValue, typeName string) {
+func (f valueFormat) writeInline(out *strings.Builder, v jsonValue, typeName string, quote quoting) {
 	if v.opener == 0 {
-		out.WriteString(f.scalar(v, f.present(typeName)))
+		out.WriteString(f.scalar(v, f.present(typeName), quote))
 		return
 	}
+	isStruct := v.opener == '{' && f.schema.Types[f.present(typeName)].Kind == "struct"
 	out.WriteRune(rune(v.opener))
 	for i, m := range v.members {
 		if i > 0 {
 			out.WriteString(", ")
 		}
 		if v.opener == '{' {
-			out.WriteString(f.scalar(jsonValue{text: m.name}, f.schema.Types[f.present(typeName)].Key) + ": ")
+			out.WriteString(f.scalar(jsonValue{text: m.name}, f.schema.Types[f.present(typeName)].Key, ordered) + ": ")
 		}
-		f.writeInline(out, m, f.memberType(typeName, m.name))
+		quote = ordered
+		if isStruct && i+1 < len(v.members) { // the next field's name ends right-to-left text
+			quote = delimited
+		}
+		f.writeInline(out, m, f.memberType(typeName, m.name), quote)
 	}
 	if v.opener == '{' {
 		out.WriteByte('}')
@@ -201,16 +234,16 @@ func (f valueFormat) writeInline(out *strings.Builder, v jsonValue, typeName str
 	}
 }
 
-func (f valueFormat) scalar(v jsonValue, typeName string) string {
+func (f valueFormat) scalar(v jsonValue, typeName string, quote quoting) string {
 	if v.null {
 		return "none"
 	}
 	if strings.HasPrefix(typeName, "key ") && f.schema.Types[typeName].Kind != "address" { // a query needs it as it is
-		return visible(v.text)
+		return quote(v.text)
 	}
 	switch f.schema.Types[typeName].Kind {
 	case "address":
-		return f.address(v.text)
+		return f.addressOr(v.text, quote)
 	case "time":
 		if t, err := time.Parse(time.RFC3339, v.text); err == nil {
 			return cmp.Or(display.Time(t), "none")
@@ -219,9 +252,9 @@ func (f valueFormat) scalar(v jsonValue, typeName string) string {
 		if n, err := strconv.ParseInt(v.text, 10, 64); err == nil && typeName == "time.Duration" {
 			return time.Duration(n).String()
 		}
-		return display.Group(visible(v.text))
+		return display.Group(quote(v.text))
 	case "": // a local key's address is no accident
-		return cmp.Or(f.names[v.text], visible(v.text))
+		return cmp.Or(f.names[v.text], quote(v.text))
 	}
-	return visible(v.text)
+	return quote(v.text)
 }
