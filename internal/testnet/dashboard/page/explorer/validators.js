@@ -35,7 +35,7 @@ export async function validatorsPage(visit) {
       Validator: link("validators", v.key, v.name), State: badge(v.state, tones[v.state]),
       Weight: seated && figure(grouped(v.weight)), "Share of weight": seated && share(Number(v.weight), Number(roster.weight)),
       "Share of blocks": part !== undefined && share(part, 1), Made: seated && figure(counts[i]?.join(" of ") ?? "unknown"),
-      "Last seen": (id || v.state !== "active") && utc(v.last_seen), "Missed turns": v.missed_turns !== undefined && grouped(v.missed_turns),
+      "Last seen": (id || v.state !== "active") && utc(v.last_seen), "Missed blocks": v.missed_turns !== undefined && grouped(v.missed_turns),
       Node: node && badge(...healthOf(node)), Account: accountLink(v.address, visit), Remark: v.remark,
     };
   });

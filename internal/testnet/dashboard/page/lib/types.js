@@ -38,7 +38,7 @@
 
 /**
  * @typedef {{name: string, peer_id: string, genesis: string, height: number, tip: string, peers: number, forged: number,
- *   mempool: {count: number}, consensus?: string, final?: number, oldest?: number, stall?: string}} Status
+ *   mempool: {count: number}, consensus?: string, final?: number, oldest?: number, stall?: string, newest_app_version?: number}} Status
  * @typedef {{round: number, leader: string, quorum: number, self?: string, start_height: number,
  *   members: ?{name: string, votes: string[]}[], spare_weight?: number | string}} Consensus
  * @typedef {{round: number, member: string, leader: boolean, height: number, parents: number[]}} Vertex
