@@ -20,6 +20,9 @@ func unknownCommand(cmd *cobra.Command) error {
 	if len(words) == 0 || !cmd.HasAvailableSubCommands() {
 		return nil
 	}
+	if found, _, _ := cmd.Find(words[:1]); found != cmd { // cobra passes over a command after --help
+		return nil
+	}
 	unknown := fmt.Sprintf("unknown command %.80q", words[0])
 	if cmd.HasParent() {
 		unknown += " for " + cmd.CommandPath()

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/internal/testnet/display"
 )
 
 func (p *program) newProtocols() *cobra.Command {
@@ -82,5 +83,29 @@ func (l protocolList) String() string {
 		fmt.Fprintf(table, "%s\t%s\n", p.Name, p.Summary)
 	}
 	_ = table.Flush() // a Builder cannot fail
-	return fmt.Sprintf("%s\nChoose one with --consensus. The default is %s.", &out, l[0].Name)
+	return fmt.Sprintf("%s\n%s", &out, l.advice())
+}
+
+func (l protocolList) page() *display.Page {
+	var rows [][]string
+	for _, p := range l {
+		rows = append(rows, []string{p.Name, p.Faults, fmt.Sprintf("%d of %d", p.MayBeDown, p.Nodes), p.Finality})
+	}
+	page := new(display.Page)
+	page.Table([]string{"Name", "Fault model", "May be down", "Finality"}, rows)
+	page.Blank()
+	for _, p := range l {
+		lines := []string{p.Summary}
+		if len(p.Features) > 0 { // the table has no room for them in 80 columns
+			lines = append(lines, "Features: "+strings.Join(p.Features, ", "))
+		}
+		page.List(p.Name, lines)
+	}
+	page.Blank()
+	page.Line("%s", l.advice())
+	return page
+}
+
+func (l protocolList) advice() string {
+	return fmt.Sprintf("Choose one with --consensus. The default is %s.", l[0].Name)
 }

@@ -81,8 +81,10 @@ func TestTypoGetsTheNearestCommand(t *testing.T) {
 		require.Zero(t, status, line)
 		require.Contains(t, screen, `warning: unknown command "verfy" for hotel store (did you mean verify?)`)
 	}
-	_, screen := onTerminal(t, a, "help", "store", "verify")
-	require.NotContains(t, screen, "unknown command")
+	for _, line := range []string{"help store verify", "--help status", "store -h verify"} {
+		_, screen := onTerminal(t, a, strings.Fields(line)...)
+		require.NotContains(t, screen, "unknown command", line)
+	}
 }
 
 // goNames matches the functions, types and packages that Go's own errors name.
@@ -173,6 +175,17 @@ func TestInitNamesTheFlagOfABadParameter(t *testing.T) {
 	} {
 		_, screen := onTerminal(t, cointest.App(), "init", "--out", t.TempDir(), flag+"="+value)
 		assert.Contains(t, screen, "testnet: "+flag+" ")
+	}
+	_, screen := onTerminal(t, cointest.App(), "init", "--out", t.TempDir(), "--http-port", "7001", "--p2p-port", "7000")
+	assert.Contains(t, screen, "--http-port 7001 and --p2p-port 7000")
+}
+
+func TestProtocolsFitTheTerminal(t *testing.T) {
+	t.Parallel()
+	for _, columns := range []int{72, 80} {
+		_, screen := openTerminalOf(t, columns).run(t, cointest.App(), "protocols", "--nodes", "7")
+		require.Regexp(t, "\ntendermint +Byzantine +2 of 7 +immediate", screen)
+		require.Equal(t, strings.Split(screen, "\n"), rowsOf(screen, columns))
 	}
 }
 
