@@ -13,12 +13,13 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/internal/decimal"
+	"github.com/synodkit/synod/internal/usage"
 	"github.com/synodkit/synod/service"
 )
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := newCommand().ExecuteContext(ctx)
+	_, err := usage.Execute(ctx, newCommand())
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "kv:", err)

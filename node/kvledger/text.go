@@ -12,6 +12,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/textfile"
 	"github.com/synodkit/synod/node/kvledger/internal/valuecodec"
 )
 
@@ -20,7 +21,7 @@ import (
 func parseText(text string, v reflect.Value) error {
 	switch own, ok := v.Addr().Interface().(textual); {
 	case ok:
-		return own.UnmarshalText([]byte(text))
+		return textfile.Explain(own.UnmarshalText([]byte(text)))
 	case v.Kind() == reflect.String:
 		v.SetString(text)
 		return nil
@@ -58,11 +59,11 @@ func parseOptional(text string, v reflect.Value) error {
 
 func parseJSON(text string, v reflect.Value) error {
 	if !json.Valid([]byte(text)) {
-		return fmt.Errorf("%.80q: want a %v as JSON", text, v.Type())
+		return fmt.Errorf("%.80q: want %s, as JSON", text, textfile.JSONForm(v.Type()))
 	}
 	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.DisallowUnknownFields()
-	return decoder.Decode(v.Addr().Interface())
+	return textfile.Explain(decoder.Decode(v.Addr().Interface()))
 }
 
 func parseBytes(text string, v reflect.Value) error {

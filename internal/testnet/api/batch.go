@@ -122,7 +122,7 @@ func readBatch(r *http.Request) ([]string, error) {
 		err = json.Unmarshal(text, &batch)
 	}
 	if err != nil {
-		return nil, &InvalidError{fmt.Errorf(`want {"txs": ["<hexadecimal>", ...]}: %w`, err)}
+		return nil, &InvalidError{fmt.Errorf(`want {"txs": ["<hexadecimal>", ...]}: %w`, textfile.Explain(err))}
 	}
 	if n := len(batch.Txs); n == 0 || n > BatchMax {
 		return nil, &InvalidError{fmt.Errorf("txs has %d transactions, want 1 to %d", n, BatchMax)}

@@ -27,6 +27,7 @@ func (s Status) Public() Status {
 		Name: s.Name, PeerID: s.PeerID, Genesis: s.Genesis, Consensus: s.Consensus, Rules: s.Rules,
 		Height: s.Height, Tip: s.Tip, Slot: s.Slot, Root: s.Root, Final: s.Final, Oldest: s.Oldest,
 		Peers: s.Peers, Rollbacks: s.Rollbacks, Mempool: s.Mempool, Era: s.Era, Origin: s.Origin,
+		NewestAppVersion: s.NewestAppVersion,
 	}
 	if s.Stall != "" {
 		public.Stall = withheld

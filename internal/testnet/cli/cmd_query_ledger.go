@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"unicode"
@@ -50,7 +51,7 @@ func (p *program) newQuery() *cobra.Command {
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 { // it still fails, since a script may have lost its key
 			_ = withNode(o.node, func(n *api.Client) error { // the missing key is the first mistake
-				p.progress.Print(p.stderr, queryGuide(newValueFormat(cmd.Context(), p.app, n, o.home)))
+				p.progress.Print(p.stderr, queryGuide(p.stderr, newValueFormat(cmd.Context(), p.app, n, o.home)))
 				return nil
 			})
 		}
@@ -119,17 +120,17 @@ func resolveNames(w folder.Wallet, query string) (resolved string, unknown error
 }
 
 // queryGuide says what a query can ask for, as far as the ledger describes that.
-func queryGuide(f valueFormat) string {
+func queryGuide(w io.Writer, f valueFormat) string {
 	var page display.Page
 	f.addTables(&page)
 	page.Blank()
 	switch {
 	case f.app.KVLedger:
-		return page.String() + queryForms + "\n"
+		return page.TextFor(w) + display.Help(w, queryForms) + "\n"
 	case len(f.app.Tables) == 0:
 		page.Line("This ledger lists no tables, and defines its own keys.")
 	}
-	return page.String()
+	return page.TextFor(w)
 }
 
 // namesFlag defines the --home of a command that needs no directory. Its default is empty, so that

@@ -33,6 +33,15 @@ type gauges struct {
 	Waiting int `metric:"mempool_transfers" help:"Transfers that wait for a block."`
 }
 
+// watchVersion shows the newest version of a ledger that has versions.
+func (m metrics) watchVersion(newest *uint32) {
+	if newest == nil {
+		return
+	}
+	opts := prometheus.GaugeOpts{Name: "newest_app_version", Help: "Highest version of the ledger that the program has."}
+	m.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 { return float64(*newest) }))
+}
+
 // watch shows the figures of a running node.
 func (m metrics) watch(n *app.Node, st store.Store) {
 	m.standard.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))

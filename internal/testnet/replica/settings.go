@@ -51,6 +51,9 @@ func (r *Replica) settingsOf(n *app.Node, dial []string) api.Settings {
 	if c.PublicUpload > 0 {
 		s["public_upload"] = fmt.Sprint(c.PublicUpload)
 	}
+	if newest := c.App.NewestVersion; newest != nil {
+		s["newest_app_version"] = fmt.Sprint(*newest)
+	}
 	maps.Copy(s, n.Settings())
 	return s
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/usage"
 	"github.com/synodkit/synod/interop/abci"
 )
 
@@ -22,7 +23,7 @@ func Main(protocols catalog.Catalog) {
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(initCommand(protocols), startCommand(protocols), upCommand(protocols), rollbackCommand(), idCommand())
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := root.ExecuteContext(ctx)
+	_, err := usage.Execute(ctx, root)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "synod-abci:", err)
