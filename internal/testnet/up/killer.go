@@ -53,12 +53,13 @@ func (n *network) killRestart(ctx context.Context) (plannedFault, error) {
 
 func (n *network) killChild(ctx context.Context) (e killEvidence, err error) {
 	i, limit := n.run.options.Nodes-1, n.run.options.limits.fault
-	round := n.run.home.Genesis.SlotLength * time.Duration(n.Len()) // in which each node leads once, on average
+	round := n.run.home.Genesis.SlotLength * time.Duration(n.Len())  // in which each node leads once, on average
+	quietRound := round + n.run.emptyInterval*time.Duration(n.Len()) // the same without transactions
 	var last view
 	sees := func(limit time.Duration, holds func() bool) (bool, error) {
 		return cluster.Within(ctx, limit, func(tx *stm.Tx) bool { last = n.Node(tx, i); return holds() })
 	}
-	e.forged, err = sees(limit+20*round, func() bool { return last.Forged > 0 || last.Height > 0 && !n.run.protocol.Traits.Rotates })
+	e.forged, err = sees(limit+20*quietRound, func() bool { return last.Forged > 0 || last.Height > 0 && !n.run.protocol.Traits.Rotates })
 	if err != nil || !e.forged {
 		return e, err
 	}

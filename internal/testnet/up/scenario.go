@@ -17,7 +17,8 @@ import (
 func (n *network) play(ctx context.Context) (plannedFault, error) {
 	r := n.run
 	target := cluster.Network{
-		Cluster: n.cluster, Patience: r.options.limits.fault, Slot: r.options.Slot, StallAfter: r.stallAfter, Home: r.home, Simulation: r.simulation,
+		Cluster: n.cluster, Patience: r.options.limits.fault, StallAfter: r.stallAfter, Home: r.home, Simulation: r.simulation,
+		Slot: r.options.Slot + r.emptyInterval, // the script allows some of these for each block that it expects
 	}
 	target.Done = func(ctx context.Context, verb, line string) error {
 		return stm.Do(ctx, func(tx *stm.Tx) error {

@@ -109,6 +109,8 @@ type run struct {
 	simulation *cluster.Simulation // nil with real nodes
 	stallAfter time.Duration       // the longest pause of a working network
 
+	emptyInterval time.Duration // the longest of any node
+
 	reports []report
 	end     ending
 }
