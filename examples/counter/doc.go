@@ -3,4 +3,6 @@
 //
 //	counter DIR                   prints the member's ID
 //	counter DIR ID@HOST:PORT ...  runs the member until its input ends
+//
+// The variable COUNTER_ADMIN names the ID that may operate the member with examples/admin.
 package main

@@ -30,6 +30,8 @@ func run(ctx context.Context, s *registry.Scope) error {
 		fmt.Println(id)
 		return err
 	}
+	access := map[service.ID]service.Access{service.ID(os.Getenv("COUNTER_ADMIN")): service.AdminAccess}
+	config.Authorize = func(peer service.ID) service.Access { return access[peer] }
 	replica, err := service.Open(ctx, s, config, counters{service.NewMap[string, int]()})
 	for lines := bufio.NewScanner(os.Stdin); err == nil && lines.Scan(); {
 		fmt.Println(replica.Propose(ctx, lines.Text()))

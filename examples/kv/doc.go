@@ -6,7 +6,7 @@
 // another member.
 //
 //	kv init DIR
-//	kv serve --dir DIR --peers ID@HOST:PORT,... --http HOST:PORT [--consensus NAME]
+//	kv serve --dir DIR --peers ID@HOST:PORT,... --http HOST:PORT [--consensus NAME] [--admin ID]
 //
 // runs one durable member with an HTTP API, which "kv serve --help" lists. The API has no
 // authentication, so keep it on loopback or behind a proxy. docs/guides/replicate-a-service.md shows

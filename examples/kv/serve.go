@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"regexp"
 	"strconv"
 	"time"
 
@@ -53,6 +54,7 @@ type serveOptions struct {
 	service.Config
 	http, restore string
 	snapshotEvery uint16
+	admins        []string
 }
 
 func newServeCommand(protocol *catalog.Entry) *cobra.Command {
@@ -60,7 +62,12 @@ func newServeCommand(protocol *catalog.Entry) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "serve", Short: "Run one member with an HTTP API", Long: serveHelp, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			authorize, err := authorizeAdmins(o.admins)
+			if err != nil {
+				return err
+			}
 			o.Protocol = protocol.Protocol
+			o.Authorize = authorize
 			return serve(cmd.Context(), o, cmd.OutOrStdout())
 		},
 	}
@@ -70,6 +77,7 @@ func newServeCommand(protocol *catalog.Entry) *cobra.Command {
 	f.StringSliceVar(&o.Peers, "peers", nil, "the members as ID@HOST:PORT, this one included")
 	f.StringVar(&o.Listen, "listen", "", "HOST:PORT for the other members (default: this member's address in --peers)")
 	f.StringVar(&o.http, "http", "127.0.0.1:8080", "HOST:PORT of the HTTP API")
+	f.StringSliceVar(&o.admins, "admin", nil, "the IDs that may operate this member with examples/admin; the same on all members")
 	f.StringVar(&o.Cluster, "cluster", "default", "the cluster's name")
 	f.BoolVar(&o.Join, "join", false, "wait to be added to the running cluster of --peers")
 	f.StringVar(&o.restore, "restore", "", "found a cluster from this backup file; needs a new --cluster")
@@ -84,6 +92,21 @@ func newServeCommand(protocol *catalog.Entry) *cobra.Command {
 	})
 	cobra.CheckErr(cmd.MarkFlagRequired("dir"))
 	return cmd
+}
+
+// adminID is the form of a service.ID. Without this check, a mistake would show only in an emergency.
+var adminID = regexp.MustCompile(`^12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$`)
+
+// authorizeAdmins returns the Config.Authorize for --admin.
+func authorizeAdmins(ids []string) (func(service.ID) service.Access, error) {
+	access := map[service.ID]service.Access{}
+	for _, id := range ids {
+		if !adminID.MatchString(id) {
+			return nil, fmt.Errorf(`--admin %.80q: want an ID as "admin id" prints it, which begins with 12D3KooW and has 52 characters`, id)
+		}
+		access[service.ID(id)] = service.AdminAccess
+	}
+	return func(peer service.ID) service.Access { return access[peer] }, nil
 }
 
 // serve runs a member until stop ends, which is no error.
