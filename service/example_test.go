@@ -67,14 +67,15 @@ func ExampleDial() {
 		if err != nil {
 			return err
 		}
+		access := map[service.ID]service.Access{}
+		config.Authorize = func(peer service.ID) service.Access { return access[peer] }
 
 		const count service.Query[string, int] = "count"
 		config.Queries = []service.Handler{count.Handle(func(tx *stm.Tx, name string) (int, error) {
 			n, _ := state.Get(tx, name)
 			return n, nil
 		})}
-		access := map[service.ID]service.Access{clientID: service.WriteAccess}
-		config.Authorize = func(peer service.ID) service.Access { return access[peer] }
+		access[clientID] = service.WriteAccess
 
 		replica, err := service.Open(ctx, s, config, state)
 		if err != nil {
