@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/p2p/governor"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -61,5 +62,24 @@ func TestAValidatorThatReturnsDuringALongWaitIsNotAbsent(t *testing.T) {
 		n.awaitAbsentWeight(30*time.Second, 0)
 		require.Equal(n, height, n.Height(0), "it has had no turn")
 		require.EqualValues(n, 4, nodetest.Query(n, n.Node(0).Participation).Weight(health.PresenceActive))
+	})
+}
+
+func TestAPeerThatDiscoveryDropsIsNotAbsent(t *testing.T) {
+	simulate(t, "tendermint", 8, 3, func(n network) {
+		n.Timeout = 5 * time.Minute
+		n.Tune = func(_ int, cfg *config, engine *catalog.EngineConfig) {
+			engine.Idle = time.Minute
+			cfg.Targets = governor.Targets{Known: 10, Established: 2, Churn: 20 * time.Second}
+		}
+		n.Topology(func(_, to int) bool { return to == 0 })
+		n.Start(n.All()...)
+		n.Reach(1, n.All()...)
+		for range 90 {
+			n.Sleep(time.Second)
+			for _, i := range n.All() {
+				require.Zero(n, nodetest.Query(n, n.Node(i).Participation).Weight(health.PresenceAbsent), "node %d", i)
+			}
+		}
 	})
 }
