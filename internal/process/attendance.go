@@ -37,6 +37,10 @@ const directSightings = 3
 // Grace is how long a validator or a peer may be missing without a warning, as for a restart.
 const Grace = 10 * time.Second
 
+// idleMin is the shortest wait for transactions that counts like a stall. Without such waits, turns come
+// often enough to tell an absent validator from one that has only lost its direct connection.
+const idleMin = 3 * time.Second
+
 // Observation is what a replica has seen since the previous one.
 type Observation struct {
 	Evidence Evidence
@@ -47,6 +51,7 @@ type Observation struct {
 	Passed  time.Duration // since the previous observation
 	Fresh   time.Duration // for which a sighting counts
 	Stalled bool
+	Idle    bool // the replica has only waited for something to decide
 }
 
 // Observed is one validator in an [Observation].
@@ -65,6 +70,7 @@ func ObserveHost(before, now host.Status, memberLinks bool) Observation {
 		return observeLog(before, now)
 	}
 	o := Observation{Evidence: Votes, Quorum: uint64(now.Quorum)}
+	o.Idle = before.Idle && now.Idle && before.Stats.Decided == now.Stats.Decided
 	if now.SparseVotes {
 		o.Evidence = Lottery
 	}
@@ -105,6 +111,7 @@ func growth(before, now uint64) uint64 { return now - min(before, now) }
 type Attendance struct {
 	health.Participation
 	records map[consensus.ID]record
+	idleFor time.Duration
 }
 
 // record is what has happened since a validator was last seen.
@@ -129,7 +136,11 @@ func (a Attendance) Next(o Observation, name func(consensus.ID) string) Attendan
 	for _, m := range o.Members {
 		total += float64(m.Weight)
 	}
-	next := Attendance{health.Participation{Quorum: o.Quorum}, map[consensus.ID]record{}}
+	next := Attendance{Participation: health.Participation{Quorum: o.Quorum}, records: map[consensus.ID]record{}}
+	if o.Idle {
+		next.idleFor = a.idleFor + o.Passed
+	}
+	o.Stalled = o.Stalled || next.idleFor >= idleMin
 	for _, m := range o.Members {
 		r := a.records[m.ID].next(o, m, float64(m.Weight)/total)
 		v := health.Validator{Name: name(m.ID), Key: hex.EncodeToString([]byte(m.ID)), Weight: m.Weight, Presence: r.presence(m), LastSeen: r.lastSeen}
@@ -145,6 +156,8 @@ func (a Attendance) Next(o Observation, name func(consensus.ID) string) Attendan
 func (r record) next(o Observation, m Observed, share float64) record {
 	if m.Reachable {
 		r.direct = directSightings
+	} else if m.Seen && r.absent { // its last votes came long ago, so this one was relayed
+		r.direct = 0
 	} else if m.Seen {
 		r.direct = max(0, r.direct-1)
 	}
@@ -159,6 +172,13 @@ func (r record) next(o Observation, m Observed, share float64) record {
 	r.draws += share * float64(m.Turns)
 	if r.missing {
 		r.missingFor += o.Passed
+	}
+	if o.Idle && m.Reachable && !r.missedTooMany(o.Evidence) { // it is back, and may get no turn for a long time
+		r.absent = false
+		if r.turns == 0 { // it has missed nothing, so its next restart has the whole Grace
+			r.missing = false
+			r.missingFor = 0
+		}
 	}
 	gone := o.Evidence == Routes || o.Stalled && r.disconnected(m) // a stall gives nobody a turn
 	if gone || m.Turns > 0 {

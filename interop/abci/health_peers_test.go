@@ -41,3 +41,21 @@ func TestAValidatorWithALaterGenesisIsNamed(t *testing.T) {
 	first.awaitCondition(health.AbsentValidators, validatorName(consensus.ID(update(3, 0).PubKeyBytes))+", with weight 10 of 40; weight 3 may still fail")
 	other.awaitCondition(health.Starting, "the genesis starts at 21")
 }
+
+func TestAChainWithoutEmptyBlocksNamesAStoppedValidator(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 4)
+	c.base.EmptyInterval = time.Hour
+	var nodes []*testNode
+	for i := range 4 {
+		nodes = append(nodes, c.start(i, kvstore.NewInMemoryApplication()))
+	}
+	ctx, cancel := env.WithTimeout(t.Context(), 2*time.Minute) // against a hang
+	defer cancel()
+	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(nodes[0].Participation(tx).Weight(health.PresenceActive) == 40)
+		return nil
+	}))
+	nodes[3].stop()
+	nodes[0].awaitCondition(health.AbsentValidators, validatorName(consensus.ID(update(3, 0).PubKeyBytes))+", with weight 10 of 40")
+}

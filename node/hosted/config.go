@@ -25,7 +25,10 @@ type Config struct {
 	// Recent is the number of blocks that a log protocol keeps for members that lag. The default is
 	// 1000.
 	Recent int
-	// Idle is how long the chain waits for a transaction before it makes an empty block.
+	// Idle is how long the chain waits for a transaction before it makes an empty block. Give all
+	// nodes the same, since one with a shorter wait takes the pause for a stall. It has no limit, but keep
+	// it well below the Heartbeat of a kvledger.App. Once all heartbeats look overdue, package staking
+	// lets a validator retire although the others are no quorum, which halts the chain.
 	Idle time.Duration
 	// Interval is the least time between two blocks. It is never less than a slot, and with
 	// Traits.Ticks it must not be more.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 	"time"
@@ -257,8 +258,14 @@ func stoppedSince(dir string, now time.Time) (time.Time, error) {
 	return now, os.WriteFile(path, text, 0o644)
 }
 
+// statusSource is an *api.Client, or a node in the simulator.
+type statusSource interface {
+	Status(context.Context) (api.Status, error)
+	Watch(context.Context) iter.Seq2[api.Status, error]
+}
+
 // awaitNewBlocks waits until a checkpoint of n is new enough for recovery.Rejoin.
-func (o *restoreOptions) awaitNewBlocks(ctx context.Context, n *api.Client, cfg recovery.Config) error {
+func (o *restoreOptions) awaitNewBlocks(ctx context.Context, n statusSource, cfg recovery.Config) error {
 	last, err := n.Status(ctx)
 	protocol, _ := o.app.Protocol(last.Consensus, 1)
 	if err != nil || protocol.Traits.Forks && !protocol.Traits.Gadget && !protocol.Traits.Ticks {
