@@ -28,7 +28,8 @@
 //
 // Blocks of tables carry checksums, so damage there shows when the block is read. Open checks everything else, without
 // writing. Every log that the file SYNOD.wal lists must be complete, unless the manifest says that it is flushed. A closed
-// store must also match the hash with which Close has sealed it.
+// store must also match the hash with which Close has sealed it. That covers obsolete files too, because nothing else
+// reveals an interrupted copy over an older store. So copy a store only into an empty directory.
 //
 // The exception is the newest log after a crash. Truncation, and damage that about four intact synced groups do not
 // follow, look like a write that the crash cut short. Groups that end at a multiple of 32 KiB do not count towards the
@@ -63,6 +64,9 @@
 // Waiting: Config.QueueMax batches and Config.QueueBytesMax bytes in the queue, and as much again being committed. In pebble: four
 // memory tables and Config.CacheBytes of blocks. Blocks also fill the room that the memory tables leave.
 // The stores of a process share a quarter of its limit on open files. Each takes half of what is left
-// when it opens, but from 256 to 8,192. One process at a time: the directory is
-// locked (not over a network file system that does not lock).
+// when it opens, but from 256 to 8,192.
+//
+// One process writes at a time, except over a network file system that does not lock. It locks the file LOCK, and on Linux
+// also the directory, for which Open waits up to two seconds. On other Unix systems, a second Open ruins an open
+// store whose LOCK has been deleted, or read by the process that writes.
 package pebble
