@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/store"
@@ -162,6 +163,34 @@ func TestUnfinishedCreation(t *testing.T) {
 	require.ErrorIs(t, err, ErrCorrupt)
 	require.ErrorContains(t, err, dir)
 	require.Len(t, listing(t, dir), 1)
+}
+
+func TestACopyOverAnEarlierOneNamesItsRemedy(t *testing.T) {
+	dir, copied := realTempDir(t), realTempDir(t)
+	for range 2 { // each Open makes a log and a manifest obsolete
+		require.NoError(t, with(dir, Config{}, nothing))
+		for path, content := range listing(t, dir) {
+			require.NoError(t, os.WriteFile(filepath.Join(copied, filepath.Base(path)), []byte(content), 0o600))
+		}
+	}
+	err := with(copied, Config{}, nothing)
+	require.ErrorIs(t, err, ErrCorrupt)
+	require.ErrorContains(t, err, "into an empty directory")
+}
+
+// misplacedCreate makes the real file system fail each Create, as one without free inodes does.
+type misplacedCreate struct{ vfs.FS }
+
+func (m misplacedCreate) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	return m.FS.Create(filepath.Join(name, "missing", "file"), c)
+}
+
+func TestOpenSaysWhyItCannotCreateAFile(t *testing.T) {
+	dir := realTempDir(t)
+	require.NoError(t, with(dir, Config{}, nothing))
+	err := with(dir, Config{fs: misplacedCreate{vfs.Default}}, nothing)
+	require.ErrorIs(t, err, store.ErrFailed)
+	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
 func TestConfigNamesTheField(t *testing.T) {

@@ -112,7 +112,7 @@ func (f *fuse) pretend(change func() error) {
 
 func (f *fuse) tryFile(open func() (vfs.File, error)) (vfs.File, error) {
 	var file vfs.File
-	err := f.try(func() (err error) { file, err = open(); return err })
+	err := f.try(func() (err error) { file, err = nilIfFailed(open()); return err })
 	switch {
 	case err != nil:
 		return nil, err
@@ -122,10 +122,19 @@ func (f *fuse) tryFile(open func() (vfs.File, error)) (vfs.File, error) {
 	return &fusedFile{File: file, fuse: f}, nil
 }
 
+// nilIfFailed drops the file that pebble's Create returns with an error. Any use of that file fails with
+// "invalid argument", which would hide the cause.
+func nilIfFailed(file vfs.File, err error) (vfs.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return file, nil
+}
+
 // openLog opens a file of the write-ahead log.
 func (f *fuse) openLog(open func() (vfs.File, error)) vfs.File {
 	m := &muteFile{fuse: f}
-	f.pretend(func() (err error) { m.file, err = open(); return err })
+	f.pretend(func() (err error) { m.file, err = nilIfFailed(open()); return err })
 	return m
 }
 

@@ -123,7 +123,8 @@ func checkSeal(disk vfs.FS, dir, marker string) error {
 			return err
 		}
 	}
-	return errors.New("the files are not those of its last Close")
+	return errors.New("the files are not those of its last Close; " +
+		"if they were copied over others, copy the stopped original into an empty directory instead")
 }
 
 func isTable(name string) bool { return strings.HasSuffix(name, ".sst") }
