@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"time"
@@ -49,29 +50,39 @@ func IsOpenWithoutLock(dir string) bool {
 
 // LastWritten returns the latest time at which a file of the store in a data directory has changed.
 func LastWritten(dir string) (last time.Time) {
-	files, _ := os.ReadDir(StoreDir(dir)) // whoever opens the store reports the error
-	for _, file := range files {
-		info, err := file.Info()
-		if err == nil && info.ModTime().After(last) {
-			last = info.ModTime()
+	for _, changed := range fileTimes(dir) {
+		if changed.After(last) {
+			last = changed
 		}
 	}
 	return last
 }
 
+// fileTimes returns when each file of the store in a data directory has changed, by its name.
+func fileTimes(dir string) map[string]time.Time {
+	times := map[string]time.Time{}
+	files, _ := os.ReadDir(StoreDir(dir)) // whoever opens the store reports the error
+	for _, file := range files {
+		if info, err := file.Info(); err == nil { // otherwise a writer has just deleted it
+			times[file.Name()] = info.ModTime()
+		}
+	}
+	return times
+}
+
 // CheckUnwritten watches the stores in data directories for a time, and returns ErrInUse as soon as one changes.
-// It compares a file's time only with its earlier one, since the writer's clock may differ.
+// It compares each file's time only with its earlier one, since the writer's clock may differ or have been set back.
 func CheckUnwritten(ctx context.Context, wait time.Duration, dirs []string) error {
-	before := map[string]time.Time{}
+	before := map[string]map[string]time.Time{}
 	for _, dir := range dirs {
-		before[dir] = LastWritten(dir)
+		before[dir] = fileTimes(dir)
 	}
 	for ; wait > 0; wait -= watchPause {
 		if err := env.Sleep(ctx, watchPause); err != nil {
 			return err
 		}
 		for _, dir := range dirs {
-			if !LastWritten(dir).Equal(before[dir]) {
+			if !maps.EqualFunc(fileTimes(dir), before[dir], time.Time.Equal) {
 				return fmt.Errorf("%s is %w, which writes to it without a visible lock, as a container can", StoreDir(dir), ErrInUse)
 			}
 		}
