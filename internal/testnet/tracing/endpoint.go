@@ -5,10 +5,9 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
-	"time"
 
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
@@ -51,32 +50,24 @@ func wantsGRPC(getenv func(string) string) bool {
 func newExporter(ctx context.Context, endpoint string, grpc bool) (sdk.SpanExporter, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		if _, _, err := net.SplitHostPort(endpoint); err == nil && grpc {
+		// A login would pass for a host and a port, and appear in the errors of each export.
+		if _, _, err := net.SplitHostPort(endpoint); err == nil && grpc && !strings.Contains(endpoint, "@") {
 			return otlptracegrpc.New(ctx, otlptracegrpc.WithEndpoint(endpoint))
 		}
-		return nil, fmt.Errorf("OTLP endpoint %.200q: want an HTTP URL such as http://localhost:4318", endpoint)
+		return nil, fmt.Errorf("OTLP endpoint %.200q: want an HTTP URL such as http://localhost:4318", WithoutLogin(endpoint))
 	}
 	if grpc {
 		return otlptracegrpc.New(ctx, otlptracegrpc.WithEndpointURL(endpoint))
 	}
 	options := []otlptracehttp.Option{otlptracehttp.WithEndpointURL(u.String())}
 	if u.User != nil || u.RawQuery != "" {
-		options = append(options, otlptracehttp.WithHTTPClient(&http.Client{Transport: wholeURL{u}, Timeout: 10 * time.Second}))
+		options = append(options, otlptracehttp.WithHTTPClient(newClient(u)))
 	}
 	return otlptracehttp.New(ctx, options...)
 }
 
-// wholeURL adds the endpoint's credentials and query to requests, since the SDK leaves them out.
-type wholeURL struct{ endpoint *url.URL }
-
-func (w wholeURL) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.Response == nil { // a redirect may lead to another host
-		r = r.Clone(r.Context())
-		r.URL.RawQuery = w.endpoint.RawQuery
-		if user := w.endpoint.User; user != nil {
-			password, _ := user.Password()
-			r.SetBasicAuth(user.Username(), password)
-		}
-	}
-	return http.DefaultTransport.RoundTrip(r)
+// WithoutLogin returns an endpoint for a message. It hides all between the scheme and the last @, because
+// a malformed URL does not show where its password begins.
+func WithoutLogin(endpoint string) string {
+	return regexp.MustCompile(`(?s)^(\w+://)?.*@`).ReplaceAllString(endpoint, "${1}***@")
 }

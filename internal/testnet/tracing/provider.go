@@ -15,11 +15,7 @@ import (
 	"github.com/synodkit/synod/node/nodeotel"
 )
 
-const (
-	queuedMax    = 8192
-	exportEvery  = 250 * time.Millisecond
-	flushTimeout = 2 * time.Second
-)
+const flushTimeout = 2 * time.Second
 
 // Config describes the provider of one node. All fields are required.
 type Config struct {
@@ -60,15 +56,8 @@ func New(ctx context.Context, c Config) (*Provider, error) {
 	if err != nil {
 		c.Warn(fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)) // the valid attributes are used
 	}
-	var batching []sdk.BatchSpanProcessorOption
-	if os.Getenv("OTEL_BSP_SCHEDULE_DELAY") == "" {
-		batching = append(batching, sdk.WithBatchTimeout(exportEvery))
-	}
-	if os.Getenv("OTEL_BSP_MAX_QUEUE_SIZE") == "" {
-		batching = append(batching, sdk.WithMaxQueueSize(queuedMax))
-	}
 	spans := sdk.NewTracerProvider(
-		sdk.WithBatcher(&warning{SpanExporter: exporter, warn: c.Warn}, batching...),
+		sdk.WithBatcher(&warning{SpanExporter: exporter, warn: c.Warn}, batching(c.Warn)...),
 		sdk.WithResource(described), sdk.WithIDGenerator(nodeotel.IDs{}),
 	)
 	return &Provider{nodeotel.Tracers(spans, c.Node), spans, exporter}, nil

@@ -114,6 +114,32 @@ func TestOnlyABadFlagStopsTheNode(t *testing.T) {
 	require.Empty(t, FromEnv(os.Getenv))
 }
 
+func TestUnusableBatchingIsOnlyAWarning(t *testing.T) {
+	for _, name := range []string{"OTEL_BSP_MAX_QUEUE_SIZE", "OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "OTEL_BSP_SCHEDULE_DELAY"} {
+		for _, value := range []string{"-1", "999999999999999999", "many"} {
+			t.Run(name+"="+value, func(t *testing.T) {
+				t.Setenv(name, value)
+				address, requests := receiver(t, http.StatusOK)
+				require.ErrorContains(t, exportOne(t, "http://"+address), name+` is "`+value)
+				require.Len(t, requests, 1)
+			})
+		}
+	}
+}
+
+func TestAMalformedEndpointHidesItsPassword(t *testing.T) {
+	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc")
+	for endpoint, shown := range map[string]string{
+		"htp://alice:secret@localhost:4318": "htp://***@localhost:4318",
+		"http://alice:se/cret@localhost":    "http://***@localhost",
+		"http://alice:s@ecret%@localhost":   "http://***@localhost",
+		"alice:secret@localhost":            "***@localhost",
+	} {
+		t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint)
+		require.ErrorContains(t, exportOne(t, endpoint), `OTLP endpoint "`+shown+`": want`)
+	}
+}
+
 func TestLibrariesLinkNoOpenTelemetry(t *testing.T) {
 	const root = "github.com/synodkit/synod/"
 	deps, err := exec.Command("go", "list", "-deps", root+"node", root+"service", root+"catalog/builtin", root+"node/kvledger").Output()
