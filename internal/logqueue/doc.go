@@ -1,0 +1,22 @@
+// Package logqueue keeps a log's reader from stopping the process that writes it. A command that serves
+// writes to [For] of each output, and calls [Flush] before it exits.
+//
+// While the reader keeps up, a write returns only once its line is out. So a burst loses nothing, a crash
+// loses no earlier line, and the lines of several outputs keep their order. If a line takes longer than
+// 100 ms, writes go to a queue and return at once, until the reader has caught up.
+//
+// # Concurrency
+//
+// All functions are safe for concurrent use. An output has one queue in the whole process, with a goroutine
+// while it holds lines. If the reader never returns, neither does that goroutine.
+//
+// # Errors
+//
+// A write returns the error of the output's latest write, which may be that of an earlier line.
+//
+// # Limits
+//
+// A queue holds 4 MiB. When it is full, writes wait for a reader that takes at least 128 KiB a second.
+// Otherwise it drops its oldest lines, and writes their number in their place. [Stats] has the total,
+// with the lines whose write has failed.
+package logqueue
