@@ -7,7 +7,8 @@
 //
 // # Concurrency
 //
-// [Run] returns after all that it started has ended. It configures go-log for the whole process.
+// [Run] returns after all that it started has ended, except a write to an output that nobody reads.
+// It configures go-log for the whole process, and queues the standard log if that goes to its stderr.
 // Nodes in child processes are the same executable with other arguments, so the program must pass
 // its arguments on unchanged.
 //

@@ -31,6 +31,7 @@ func (p *program) newDashboard() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		queueOutputs(p.stdout, p.stderr)
 		err = registry.Run(cmd.Context(), func(_ context.Context, s *registry.Scope) error {
 			return p.attach(s, nodes, *listen, !cmd.Flags().Changed("listen"))
 		})
@@ -80,6 +81,6 @@ func (p *program) attach(s *registry.Scope, nodes []dashboard.Node, address stri
 		return err
 	}
 	listener.Serve(s, page)
-	_, err = fmt.Fprintf(p.stdout, "dashboard %s\n", listener.URL())
+	_, err = fmt.Fprintf(queued(p.stdout), "dashboard %s\n", listener.URL())
 	return err
 }

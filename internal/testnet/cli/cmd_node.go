@@ -85,6 +85,7 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 		return errors.New("--join=false replays from the genesis, which --join-block forbids")
 	}
 	where := folder.Place{Home: o.home, Data: o.data}
+	queueOutputs(p.stdout, p.stderr)
 	log, err := setupLogs(o.LogLevel)
 	if err != nil {
 		return err
@@ -177,7 +178,7 @@ func (p *program) serveNode(ctx context.Context, s *registry.Scope, n home.Node,
 		cfg.Announce = n.Announced()
 		cfg.PeersDir = n.Data
 	}
-	r, err := folder.ListenNode(ctx, s, n, cfg, p.stderr)
+	r, err := folder.ListenNode(ctx, s, n, cfg, queued(p.stderr))
 	if err != nil {
 		return err
 	}
@@ -185,7 +186,7 @@ func (p *program) serveNode(ctx context.Context, s *registry.Scope, n home.Node,
 		return err
 	}
 	line := up.Ready{Name: cfg.Name, PID: os.Getpid(), HTTP: r.URL(), Address: r.Address(), PublicHTTP: r.PublicURL()}
-	if err := json.NewEncoder(p.stdout).Encode(line); err != nil {
+	if err := json.NewEncoder(queued(p.stdout)).Encode(line); err != nil {
 		return err
 	}
 	<-ctx.Done()

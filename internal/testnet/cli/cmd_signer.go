@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,9 +21,11 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chain/sign/unixsigner"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/store/pebble"
 )
@@ -42,6 +46,7 @@ func (p *program) newSigner() *cobra.Command {
 		if o.state != "" && !o.exclusive {
 			return errors.New("--state-dir needs --exclusive")
 		}
+		queueOutputs(p.stdout, p.stderr)
 		o.socket = cmp.Or(o.socket, filepath.Join(o.home, "signer.sock"))
 		o.state = cmp.Or(o.state, filepath.Join(o.home, "signer-state"))
 		return registry.Run(env.WithoutCancel(cmd.Context()), func(_ context.Context, s *registry.Scope) error {
@@ -77,15 +82,32 @@ func (p *program) serveSigner(ctx context.Context, s *registry.Scope, o signerOp
 		if err != nil {
 			return err
 		}
+		if err := closeOnFailure(ctx, s, state, server); err != nil {
+			return err
+		}
 		server.Handler = unixsigner.ExclusiveHandler(key, allow, exclusive, state)
 	}
 	defer env.AfterFunc(ctx, func() { _ = server.Close() })()
-	fmt.Fprintf(p.stdout, "signing with key %v at %s\n", key.Public(), o.socket)
+	fmt.Fprintf(queued(p.stdout), "signing with key %v at %s\n", key.Public(), o.socket)
 	err = server.Serve(listener)
-	if ctx.Err() == nil {
-		return err
+	if errors.Is(err, http.ErrServerClosed) {
+		return nil
 	}
-	return nil
+	return err
+}
+
+// closeOnFailure closes the server once its record has failed. It could sign no more votes, and a supervisor
+// restarts only a signer that exits. The scope reports the failure when it closes the record.
+// The task of process.WatchStore would keep the scope open after a signal.
+func closeOnFailure(ctx context.Context, s *registry.Scope, state store.Store, server *http.Server) error {
+	return s.Daemon(env.WithoutCancel(ctx), "store failure", func(ctx context.Context, ready func()) error {
+		ready()
+		defer server.Close()
+		return stm.Do(ctx, func(tx *stm.Tx) error {
+			tx.Check(process.StoreFailure(tx, state) != nil)
+			return nil
+		})
+	})
 }
 
 // signerDomains says what the signer signs, and what of that only the newest store may ask for.
@@ -110,13 +132,26 @@ func (p *program) openSignerState(s *registry.Scope, dir string) (store.Store, e
 		p.warn("%s is in a node's folder, so the signer cannot notice a copy or a rollback of both: use --state-dir", dir)
 	}
 	state, err := pebble.Open(s, dir, pebble.Config{})
-	switch {
-	case errors.Is(err, pebble.ErrLocked):
-		return nil, fmt.Errorf("another signer uses this state: %w", err)
-	case err != nil:
-		return nil, fmt.Errorf("%w; make sure that only the newest copy of the node runs, and give an empty, writable --state-dir", err)
+	if err != nil {
+		return nil, withStateRemedy(err, dir)
 	}
 	return state, nil
+}
+
+// withStateRemedy completes the error of opening a signer's record. It advises a new record only if that
+// discards no sound one, because a signer without its record accepts an old copy of the node.
+func withStateRemedy(err error, dir string) error {
+	unusable := errors.Is(err, pebble.ErrCorrupt) || errors.Is(err, pebble.ErrForeign) || errors.Is(err, pebble.ErrVersion)
+	exists, unknown := pebble.Exists(dir)
+	absent := !exists && unknown == nil
+	forbidden := errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)
+	switch {
+	case errors.Is(err, pebble.ErrLocked):
+		return fmt.Errorf("another signer uses this state: %w", err)
+	case unusable || absent && forbidden:
+		return fmt.Errorf("%w; make sure that only the newest copy of the node runs, and give an empty, writable --state-dir", err)
+	}
+	return err
 }
 
 // listenPrivately leaves access control to the socket's directory. It replaces the socket of a signer

@@ -11,7 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/internal/testnet/cluster"
+	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/up"
 )
@@ -35,6 +37,7 @@ func (p *program) networkCommand(cmd *cobra.Command, o *up.Options, prepare func
 		if err := prepare(args); err != nil {
 			return err
 		}
+		queueOutputs(p.stderr)
 		if o.Log, err = setupLogs(o.LogLevel); err != nil {
 			return err
 		}
@@ -48,8 +51,21 @@ func (p *program) networkCommand(cmd *cobra.Command, o *up.Options, prepare func
 			}
 		}
 		o.Temporary = func(dir string) { p.temporary.Store(&dir) }
-		return up.Run(cmd.Context(), p.app, *o, p.stdout, p.stderr)
+		return runNetwork(cmd.Context(), p, *o)
 	}
+}
+
+// runNetwork is up.Run with queues before its outputs. Scripts read the last line of standard output, so
+// only a signal ends the wait for their reader.
+func runNetwork(ctx context.Context, p *program, o up.Options) error {
+	// Package up redraws a terminal in place, and a simulation loses nothing by waiting.
+	if display.IsTerminal(p.stdout) || o.Simulate {
+		return up.Run(ctx, p.app, o, p.stdout, queued(p.stderr))
+	}
+	queueOutputs(p.stdout)
+	err := up.Run(ctx, p.app, o, queued(p.stdout), queued(p.stderr))
+	logqueue.Await(ctx, destination(p.stdout))
+	return err
 }
 
 func (p *program) newUp(use string) *cobra.Command {

@@ -6,7 +6,8 @@
 //
 // # Concurrency
 //
-// Commands that run nodes configure go-log for the whole process.
+// Commands that run nodes configure go-log for the whole process. Those that serve write their
+// output through package logqueue, so that a reader that hangs cannot stop them.
 //
 // # Errors
 //

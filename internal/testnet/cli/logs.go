@@ -25,7 +25,7 @@ func setupLogs(level string) (_ slog.Handler, err error) {
 	if os.Getenv("GOLOG_LOG_FMT") == "" && c.Format == golog.ColorizedOutput {
 		c.Format = golog.PlaintextOutput
 	}
-	golog.SetupLogging(c)
+	golog.SetupLogging(withQueues(c))
 	gologshim.SetDefaultHandler(errorTexts{golog.SlogHandler()})
 	unconfigured := level == "" && os.Getenv("GOLOG_LOG_LEVEL") == ""
 	if err := golog.SetLogLevel(replica.HealthLogger, healthLevel(c, unconfigured).String()); err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/internal/testnet/app"
 )
 
@@ -35,10 +36,12 @@ func Main(a *app.App) {
 	p := &program{app: a, stdout: watchPipe(os.Stdout, end), stderr: watchPipe(os.Stderr, end)}
 	env.AfterFunc(signalled, p.exitOnSecondSignal) // not ctx: up would count what its own write has started as a leak
 	err := p.run(ctx, os.Args[1:])
-	if errors.Is(context.Cause(ctx), syscall.EPIPE) {
-		os.Exit(statusClosedOutput)
+	status := statusClosedOutput
+	if !errors.Is(context.Cause(ctx), syscall.EPIPE) {
+		status = Report(a.Name, err, os.Stderr)
 	}
-	os.Exit(Report(a.Name, err, os.Stderr))
+	logqueue.Flush()
+	os.Exit(status)
 }
 
 func (p *program) exitOnSecondSignal() {
