@@ -2,8 +2,8 @@
 // writes to [For] of each output, and calls [Flush] before it exits.
 //
 // While the reader keeps up, a write returns only once its line is out. So a burst loses nothing, a crash
-// loses no earlier line, and the lines of several outputs keep their order. If a line takes longer than
-// 100 ms, writes go to a queue and return at once, until the reader has caught up.
+// loses no earlier line, and the lines of several outputs keep their order. Writes wait at most 100 ms in
+// a row, and a tenth of the time. Beyond that they go to a queue and return at once, until the reader has caught up.
 //
 // # Concurrency
 //

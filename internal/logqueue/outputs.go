@@ -53,12 +53,24 @@ func Via(out io.Writer) io.Writer {
 	return out
 }
 
-// Await waits until the queue of a file is empty, or ctx ends.
-func Await(ctx context.Context, out io.Writer) {
-	if q, ok := Via(out).(*queue); ok {
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		q.await(ctx, q.isEmpty)
+// Await waits until the lines that a file's queue holds now are out, or ctx ends. It returns the error of
+// the file's latest write, which the writer of a queued line has not seen.
+func Await(ctx context.Context, out io.Writer) error {
+	q, ok := Via(out).(*queue)
+	if !ok {
+		return nil
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.await(ctx, q.caughtUp())
+	return q.err
+}
+
+// ReleaseLog gives the standard log its own output back. A program that goes on after a command would
+// otherwise lose the line of a log.Fatal, which flushes no queue.
+func ReleaseLog() {
+	if q, ok := log.Writer().(*queue); ok {
+		log.SetOutput(q.out)
 	}
 }
 

@@ -13,8 +13,10 @@ import (
 )
 
 const (
-	// lineWait is how long a write waits for its line before the reader counts as behind.
+	// lineWait is how long writes wait for their lines before the reader counts as behind. They regain it
+	// within restTime, so a reader that is slow at every line costs them only a tenth of their time.
 	lineWait = 100 * time.Millisecond
+	restTime = time.Second
 
 	// A queue of queueBytesMax waits up to roomWait for the reader to take roomBytes.
 	queueBytesMax = 4 << 20
@@ -44,6 +46,7 @@ type queue struct {
 	accepted uint64   // counts the writes
 	settled  uint64   // counts those that are out or dropped, as of the latest batch
 	pace     pace
+	rested   time.Time     // when writes have regained all of lineWait
 	progress chan struct{} // closed when a batch is out; nil if nobody waits for that
 	err      error         // of the latest batch
 
@@ -64,10 +67,9 @@ func (q *queue) Write(p []byte) (int, error) {
 	q.waiting = append(q.waiting, bytes.Clone(p))
 	q.size += len(p)
 	q.accepted++
-	own := q.accepted
 	switch q.pace {
 	case keepingUp:
-		if !q.awaitFor(lineWait, func() bool { return q.settled >= own }) {
+		if !q.awaitLine() {
 			q.pace = max(q.pace, behind) // another write may have found it blocked meanwhile
 		}
 	case blocked:
@@ -143,6 +145,26 @@ func (q *queue) pop() []byte {
 func (q *queue) isEmpty() bool { return q.settled == q.accepted }
 
 func (q *queue) hasRoom() bool { return q.size <= queueBytesMax-roomBytes }
+
+// caughtUp returns the condition that all writes so far are out or dropped.
+func (q *queue) caughtUp() func() bool {
+	last := q.accepted
+	return func() bool { return q.settled >= last }
+}
+
+// awaitLine reports whether the newest write is out within what is left of lineWait.
+func (q *queue) awaitLine() bool {
+	const restPerWait = restTime / lineWait
+	ctx := context.Background()
+	began := env.Now(ctx)
+	used := max(q.rested.Sub(began), 0) / restPerWait
+	out := q.awaitFor(lineWait-used, q.caughtUp())
+	// Other writes may have waited meanwhile. Together they can use up no more than lineWait.
+	now := env.Now(ctx)
+	rest := max(q.rested.Sub(began), 0) + now.Sub(began)*restPerWait
+	q.rested = began.Add(min(rest, now.Sub(began)+restTime))
+	return out
+}
 
 // awaitFor reports whether a condition comes to hold within limit.
 func (q *queue) awaitFor(limit time.Duration, holds func() bool) bool {

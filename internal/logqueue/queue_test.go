@@ -142,6 +142,38 @@ func TestASlowReaderSlowsNoWriterAndGetsTheLastError(t *testing.T) {
 	})
 }
 
+func TestAReaderThatIsSlowAtEveryLineCostsATenthOfTheTime(t *testing.T) {
+	const lines = 200
+	for _, work := range []time.Duration{0, 20 * time.Millisecond, 95 * time.Millisecond} {
+		withReader(t, 0, 90*time.Millisecond, func(t *testing.T, r *reader, q *queue) {
+			began := time.Now()
+			for i := range lines {
+				io.WriteString(q, numbered(i))
+				_ = env.Sleep(t.Context(), work)
+			}
+			total := time.Since(began)
+			require.LessOrEqual(t, total-lines*work, lineWait+total/10)
+			awaitAll(time.Hour)
+			require.Equal(t, lines, strings.Count(r.String(), "\n"))
+
+			_ = env.Sleep(t.Context(), restTime)
+			io.WriteString(q, "after a rest\n")
+			require.True(t, strings.HasSuffix(r.String(), "after a rest\n"))
+		})
+	}
+}
+
+func TestAwaitReportsThatAQueuedLineHasFailed(t *testing.T) {
+	reader, file, err := os.Pipe()
+	require.NoError(t, err)
+	defer file.Close()
+	defer queues.Delete(file)
+	_, err = For(file).Write(make([]byte, 2<<20)) // more than a pipe holds
+	require.NoError(t, err)
+	require.NoError(t, reader.Close())
+	require.Error(t, Await(t.Context(), file))
+}
+
 func TestFlushGivesUpOnAllOutputsAtOnce(t *testing.T) {
 	withReader(t, time.Hour, 0, func(t *testing.T, r *reader, q *queue) {
 		second := &reader{from: r.from}
@@ -185,6 +217,8 @@ func TestAFileHasOneQueueWhichTheStandardLogShares(t *testing.T) {
 	require.IsType(t, &queue{}, q)
 	require.Same(t, q, Via(file))
 	require.Same(t, q, log.Writer())
+	ReleaseLog()
+	require.Same(t, file, log.Writer())
 	buffer := new(bytes.Buffer)
 	require.Same(t, buffer, For(buffer))
 }
