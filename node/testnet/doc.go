@@ -8,7 +8,7 @@
 // # Concurrency
 //
 // [Run] returns after all that it started has ended, except a write to an output that nobody reads.
-// It configures go-log for the whole process, and queues the standard log if that goes to its stderr.
+// It configures go-log for the whole process. While it serves, it queues the standard log if that goes to stderr.
 // Nodes in child processes are the same executable with other arguments, so the program must pass
 // its arguments on unchanged.
 //

@@ -31,7 +31,7 @@ func (p *program) newDashboard() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		queueOutputs(p.stdout, p.stderr)
+		queueOutputs(p, p.stdout, p.stderr)
 		err = registry.Run(cmd.Context(), func(_ context.Context, s *registry.Scope) error {
 			return p.attach(s, nodes, *listen, !cmd.Flags().Changed("listen"))
 		})

@@ -85,7 +85,7 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 		return errors.New("--join=false replays from the genesis, which --join-block forbids")
 	}
 	where := folder.Place{Home: o.home, Data: o.data}
-	queueOutputs(p.stdout, p.stderr)
+	queueOutputs(p, p.stdout, p.stderr)
 	log, err := setupLogs(o.LogLevel)
 	if err != nil {
 		return err

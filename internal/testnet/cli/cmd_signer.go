@@ -46,7 +46,7 @@ func (p *program) newSigner() *cobra.Command {
 		if o.state != "" && !o.exclusive {
 			return errors.New("--state-dir needs --exclusive")
 		}
-		queueOutputs(p.stdout, p.stderr)
+		queueOutputs(p, p.stdout, p.stderr)
 		o.socket = cmp.Or(o.socket, filepath.Join(o.home, "signer.sock"))
 		o.state = cmp.Or(o.state, filepath.Join(o.home, "signer-state"))
 		return registry.Run(env.WithoutCancel(cmd.Context()), func(_ context.Context, s *registry.Scope) error {

@@ -37,7 +37,7 @@ func (p *program) networkCommand(cmd *cobra.Command, o *up.Options, prepare func
 		if err := prepare(args); err != nil {
 			return err
 		}
-		queueOutputs(p.stderr)
+		queueOutputs(p, p.stderr)
 		if o.Log, err = setupLogs(o.LogLevel); err != nil {
 			return err
 		}
@@ -62,9 +62,12 @@ func runNetwork(ctx context.Context, p *program, o up.Options) error {
 	if display.IsTerminal(p.stdout) || o.Simulate {
 		return up.Run(ctx, p.app, o, p.stdout, queued(p.stderr))
 	}
-	queueOutputs(p.stdout)
+	queueOutputs(p, p.stdout)
 	err := up.Run(ctx, p.app, o, queued(p.stdout), queued(p.stderr))
-	logqueue.Await(ctx, destination(p.stdout))
+	lost := logqueue.Await(ctx, destination(p.stdout))
+	if err == nil && o.JSON { // as in up.Run, only the loss of the summary fails the command
+		return lost
+	}
 	return err
 }
 

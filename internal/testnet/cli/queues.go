@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"io"
 	"net/url"
 	"os"
@@ -16,10 +17,22 @@ import (
 
 // queueOutputs gives outputs of a command that serves their queues. Other commands wait for their reader,
 // because their output is their result.
-func queueOutputs(outputs ...io.Writer) {
+func queueOutputs(p *program, outputs ...io.Writer) {
+	p.serves = true
 	for _, w := range outputs {
 		logqueue.For(destination(w))
 	}
+}
+
+// leaveQueues ends a command whose process goes on. One that does not serve only waits for its warnings,
+// because a flush would drop the lines of a node that runs beside it.
+func leaveQueues(ctx context.Context, p *program) {
+	if !p.serves {
+		_ = logqueue.Await(ctx, p.stderr) // a lost warning fails no command
+		return
+	}
+	logqueue.Flush()
+	logqueue.ReleaseLog()
 }
 
 // queued returns a writer to w's queue, or w if it has none. Ask w itself whether it is a terminal.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/internal/testnet/api"
 )
 
@@ -118,6 +119,27 @@ func TestAHungLogDelaysNoExitForLong(t *testing.T) {
 	}
 }
 
+// This test is not parallel, because a command that serves flushes all queues of the process.
+func TestACommandDropsNoLineOfANodeBesideIt(t *testing.T) {
+	log := newHungLog(t)
+	out, err := os.OpenFile(log.path, os.O_WRONLY, 0)
+	require.NoError(t, err)
+	defer out.Close()
+	const lines = 1000
+	for range lines {
+		fmt.Fprintln(logqueue.For(out), "a line of the node")
+	}
+	status, _, _ := command(t.Context(), "version")
+	require.Zero(t, status)
+	go func() {
+		_ = logqueue.Await(t.Context(), out)
+		_ = out.Close()
+	}()
+	text, err := io.ReadAll(log.reader)
+	require.NoError(t, err)
+	require.Equal(t, lines, strings.Count(string(text), "of the node"))
+}
+
 func TestUpRunsWithoutItsReaderAndKeepsItsResult(t *testing.T) {
 	t.Parallel()
 	log := newHungLog(t)
@@ -146,7 +168,10 @@ func TestTheErrorFollowsTheQueuedLines(t *testing.T) {
 	require.Eventually(t, func() bool { return askStatus(t.Context(), "http://"+address) != nil }, time.Minute, 10*time.Millisecond)
 	var lines []string
 	for scanner := bufio.NewScanner(log.reader); scanner.Scan(); {
-		lines = append(lines, scanner.Text())
+		// Standard output has its own queue, so its line may come anywhere.
+		if !strings.HasPrefix(scanner.Text(), `{"name":`) {
+			lines = append(lines, scanner.Text())
+		}
 	}
 	require.EqualError(t, cmd.Wait(), "exit status 1")
 	require.Contains(t, fmt.Sprint(lines), "the node has started")
