@@ -89,6 +89,7 @@ func exchanges() []exchange {
 		{"GET /status", "", 200, `"lag":`},
 		{"GET /health", "", 200, `{"healthy":true`},
 		{"GET /metrics", "", 200, "synod_service_commands_total{"},
+		{"GET /metrics", "", 200, "synod_log_dropped_lines_total 0"},
 		{"GET /kv/", "", 200, `{"entries":[]}`},
 		{"GET /kv?limit=0", "", 400, "from 1 to 10000"},
 		{"GET /members", "", 200, `"learner":false`},

@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/internal/decimal"
+	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/internal/usage"
 	"github.com/synodkit/synod/service"
 )
@@ -22,7 +23,10 @@ func main() {
 	_, err := usage.Execute(ctx, newCommand())
 	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "kv:", err)
+		fmt.Fprintln(logqueue.Via(os.Stderr), "kv:", err)
+	}
+	logqueue.Flush()
+	if err != nil {
 		os.Exit(1)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service"
 	"github.com/synodkit/synod/stm"
@@ -68,7 +69,9 @@ func newServeCommand(protocol *catalog.Entry) *cobra.Command {
 			}
 			o.Protocol = protocol.Protocol
 			o.Authorize = authorize
-			return serve(cmd.Context(), o, cmd.OutOrStdout())
+			// A reader that hangs must stop neither the member nor its shutdown.
+			logqueue.RedirectLibp2p(logqueue.For(cmd.ErrOrStderr()))
+			return serve(cmd.Context(), o, logqueue.For(cmd.OutOrStdout()))
 		},
 	}
 	f := cmd.Flags()

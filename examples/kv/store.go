@@ -7,9 +7,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/trace/promsink"
 )
 
 // entry is a key's value. Its revision is the index of the command that wrote it, or 0 if it has none.
@@ -83,6 +85,7 @@ func openMember(ctx context.Context, s *registry.Scope, c service.Config) (membe
 	v := values{service.NewMap[string, entry]()}
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	promsink.Poll(prometheus.WrapRegistererWithPrefix("synod_", metrics), logqueue.Stats)
 	c.Metrics = metrics
 	c.Version = version
 	replica, err := service.Open(ctx, s, c, v)

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/stm"
@@ -45,6 +46,7 @@ func (m metrics) watchVersion(newest *uint32) {
 // watch shows the figures of a running node.
 func (m metrics) watch(n *app.Node, st store.Store) {
 	m.standard.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	promsink.Poll(m, logqueue.Stats)
 	if db, ok := st.(*pebble.DB); ok {
 		promsink.Poll(m, db.Stats)
 	}

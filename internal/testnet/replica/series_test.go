@@ -28,6 +28,7 @@ func TestSeriesOfEveryLayer(t *testing.T) {
 		} {
 			require.Regexp(t, `\n`+name+`(\{.*\})? [1-9]`, text)
 		}
+		require.Contains(t, text, "\nsynod_log_dropped_lines_total 0\n")
 		problems, err := promlint.New(strings.NewReader(text)).Lint()
 		require.NoError(t, err)
 		for _, p := range problems {

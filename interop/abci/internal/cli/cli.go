@@ -13,6 +13,7 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/internal/usage"
 	"github.com/synodkit/synod/interop/abci"
 )
@@ -25,11 +26,13 @@ func Main(protocols catalog.Catalog) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	_, err := usage.Execute(ctx, root)
 	stop()
+	status := 0
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "synod-abci:", err)
-		os.Exit(1)
+		fmt.Fprintln(logqueue.Via(os.Stderr), "synod-abci:", err)
+		status = 1
 	}
-	os.Exit(0)
+	logqueue.Flush()
+	os.Exit(status)
 }
 
 func protocolNames(protocols catalog.Catalog) string {

@@ -23,6 +23,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/damage"
+	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/interop/abci"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
@@ -57,7 +58,9 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 		Use: "start", Short: "Run a node beside its application",
 		Long: "Run a node beside its application. --consensus, --app, --listen, --also-listen, --rpc and --peers override " + settingsFile + " and " + cometFile + ".",
 		RunE: func(c *cobra.Command, _ []string) error {
-			o.log = slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))
+			stderr := logqueue.For(c.ErrOrStderr())
+			logqueue.RedirectLibp2p(stderr)
+			o.log = slog.New(slog.NewTextHandler(stderr, nil))
 			if err := o.load(protocols, c.Flags().Changed("peers")); err != nil {
 				return err
 			}
@@ -176,7 +179,10 @@ func (o *startOptions) run(ctx context.Context, s *registry.Scope) error {
 		return err
 	}
 	o.config.Store, o.config.Network = db, network
-	o.config.Metrics = func(r prometheus.Registerer) { promsink.Poll(r, db.Stats) }
+	o.config.Metrics = func(r prometheus.Registerer) {
+		promsink.Poll(r, db.Stats)
+		promsink.Poll(r, logqueue.Stats)
+	}
 	o.config.GenerationFile = cmp.Or(o.config.GenerationFile, generationFile(o.home, o.config.Key.Public()))
 	node, err := abci.New(o.config)
 	if err != nil {

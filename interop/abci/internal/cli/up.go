@@ -18,6 +18,7 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/registry"
 )
 
@@ -38,6 +39,8 @@ func upCommand(protocols catalog.Catalog) *cobra.Command {
 			if len(startFlags) > 0 && c.ArgsLenAtDash() != 0 {
 				return fmt.Errorf("argument %q: want only flags of start, after --", startFlags[0])
 			}
+			c.SetOut(logqueue.For(c.OutOrStdout()))
+			logqueue.For(c.ErrOrStderr()) // for the final error
 			err := o.createOrResume(c, protocols)
 			if err == nil {
 				err = registry.Run(c.Context(), func(ctx context.Context, s *registry.Scope) error {
