@@ -20,14 +20,14 @@ import (
 // Silent members do not lengthen it. Slow ones lengthen it for later heights only if they have the weight
 // of Traits.Witness. That threshold does not apply to a slow block: once the Round of the rules' [View] is 4
 // or more, a valid block of any member counts, even of a faulty one. If its validation takes longer than
-// four timeouts, or a minute, the timeout grows by at least three times that time until its height is
+// four timeouts, or a minute, the timeout grows by three to nine times that time until its height is
 // applied. Where rounds go on across heights, as in Jolteon, ICC and Snowman, that needs no failed round.
 // A block that this replica has built counts in every round. Set Pace.Max to bound the effect.
 //
 // The result changes while the rules run, so use it only to arm timers. Nothing is measured in a model,
 // or with Traits.Forks or Traits.Merges.
 func (e Epoch) Timeout(failed uint64) time.Duration {
-	return capped(e.Pace, e.Pace.Timeout(failed)+e.delays.extension())
+	return capped(e.Pace, e.Pace.Timeout(failed)+e.delays.roundExtension())
 }
 
 // ProposalDelay returns how long after the start of a round a proposal is expected, without its body. It
@@ -55,7 +55,8 @@ func capped(p consensus.Pacemaker, d time.Duration) time.Duration {
 // delays is what the pacemaker shares with other tasks. Nobody waits for it to change.
 type delays struct {
 	extra, proposal gauge.Duration
-	building        gauge.Flag // set by the proposer
+	repeatedExtra   gauge.Duration // what the repetitions of a slow block call for
+	building        gauge.Flag     // set by the proposer
 }
 
 // extension returns what is added to each configured timeout.
@@ -64,6 +65,15 @@ func (d *delays) extension() time.Duration {
 		return 0
 	}
 	return d.extra.Get()
+}
+
+// roundExtension returns what is added to the timeout of a round. Only that grows when a slow block is
+// repeated. The timers for lost facts and for requests already outlast it, and would delay a recovery.
+func (d *delays) roundExtension() time.Duration {
+	if d == nil {
+		return 0
+	}
+	return max(d.extra.Get(), d.repeatedExtra.Get())
 }
 
 // phase is a part of a round that is timed for each proposer.
@@ -83,6 +93,11 @@ const (
 
 	// A round allows slowMargin times the time of a slow block: to build it, to validate it, and for slower members.
 	slowMargin = 3
+
+	// The repetitions of a slow block count for at most repeatedMax times its time. Rounds also fail for
+	// reasons that no timeout mends, such as refusals. Without a limit, an absent proposer would afterwards
+	// cost as long as that outage has lasted.
+	repeatedMax = 3
 
 	// In the first quickRounds of a height, a member counts only its own slow block, and does not wait for it.
 	// Each round starts a build at another member, so those of a small cluster all time it at once. In a
@@ -108,8 +123,9 @@ type pacemaker struct {
 	samples map[consensus.ID]sample
 	lasting time.Duration // the extension that these samples give
 
-	slow   time.Duration // see observeWork; 0 if no block is slow
-	slowAt uint64        // the height of that block
+	slow     time.Duration // see observeWork; 0 if no block is slow
+	slowAt   uint64        // the height of that block
+	repeated time.Duration // the sum of its repetitions
 }
 
 type sample struct {
@@ -130,7 +146,7 @@ func (p *pacemaker) advance(height uint64, members *consensus.Set, witness conse
 		p.build = 0
 	}
 	if height >= p.slowAt {
-		p.slow = 0
+		p.setSlow(0)
 	}
 	p.publish()
 }
@@ -150,15 +166,36 @@ func (p *pacemaker) blend(before, took time.Duration) time.Duration {
 // Each round that is too short for it would have it built and validated again, so its time counts in full.
 // That ends once its height is applied, or another block for that height has been quick. A block that is
 // not trusted, since a faulty proposer alone may have made it slow, can only end it.
-func (p *pacemaker) observeWork(height uint64, took time.Duration, trusted bool) {
+//
+// observeWork reports whether the block is a repetition: a further slow block for that height.
+func (p *pacemaker) observeWork(height uint64, took time.Duration, trusted bool) (repetition bool) {
+	repetition = p.slow > 0 && height == p.slowAt && took >= p.slow/slowMargin
 	switch {
 	case height <= p.height: // the others have decided it meanwhile
+	case trusted && repetition:
+		p.slow = max(p.slow, took)
 	case trusted && took > p.sampleLimit():
-		p.slow, p.slowAt = took, height
-	case height == p.slowAt && took < p.slow/slowMargin:
-		p.slow = 0
+		p.slowAt = height
+		p.setSlow(took)
+	case height == p.slowAt && !repetition:
+		p.setSlow(0)
 	}
 	p.publish()
+	return repetition
+}
+
+// addRepetition lengthens the rounds of the slow block's height, since a member that the quorum needs
+// may be several times slower than this one.
+func (p *pacemaker) addRepetition(took time.Duration) {
+	p.repeated = min(p.repeated+took, repeatedMax*p.slow)
+	p.publish()
+}
+
+// setSlow replaces the slow block. It is not among its own repetitions, or each absent proposer would
+// cost twice as much after the first of them.
+func (p *pacemaker) setSlow(took time.Duration) {
+	p.slow = took
+	p.repeated = 0
 }
 
 // explainSlowBlock returns Status.Waiting for a replica that has done its own work on a slow block.
@@ -215,10 +252,12 @@ func (p *pacemaker) witnessed(of phase) time.Duration {
 
 // publish counts two message delays for a round, so that its timeout has four. The proposal delay
 // includes half a transfer, because a proposer that is still validating the previous block starts late.
+// It does not grow with repetitions, since Algorand waits for it in every round.
 func (p *pacemaker) publish() {
 	message, transfer := p.witnessed(votingPhase), p.witnessed(transferPhase)
 	round := p.build + transfer + 2*message
 	p.lasting = max(2*round-p.pace.First, 0)
 	p.extra.Set(max(p.lasting, slowMargin*p.slow))
+	p.repeatedExtra.Set(slowMargin * p.repeated)
 	p.proposal.Set(max(p.build+message+transfer/2, 2*p.slow)) // its proposer may first finish an earlier job
 }

@@ -6,7 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/bodies"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/internal/wire"
 )
 
 func TestSlowBlockCountsInFullForItsHeightOnly(t *testing.T) {
@@ -30,6 +34,64 @@ func TestSlowBlockCountsInFullForItsHeightOnly(t *testing.T) {
 	p.advance(6, members, 1)
 	require.Equal(t, time.Second, e.Timeout(0))
 	require.Zero(t, e.ProposalDelay())
+}
+
+func TestRepetitionsOfASlowBlockAddUpToALimit(t *testing.T) {
+	p, members := newPacemaker(consensus.Pacemaker{First: time.Second}), unevenRotation(t).Set()
+	e := Epoch{Pace: p.pace, delays: &p.delays}
+	watch := stopwatch{pacemaker: p}
+	repeat := func(height uint64) {
+		b := &bodies.Body{Body: wire.Body{Height: height}}
+		watch.round++
+		for range 5 {
+			watch.timeWork(b, time.Minute, true)
+		}
+		require.Equal(t, 3*time.Minute+time.Second, e.Timeout(0), "no round has failed since the first")
+		for _, want := range []time.Duration{3, 6, 9, 9} {
+			watch.round++
+			watch.timeWork(b, time.Minute, true)
+			watch.timeWork(b, time.Hour, false) // a faulty proposer may have made it slow
+			require.Equal(t, want*time.Minute+time.Second, e.Timeout(0))
+		}
+	}
+	p.advance(4, members, 1)
+	repeat(5)
+	require.Equal(t, 2*time.Minute, e.ProposalDelay())
+	require.Equal(t, 3*time.Minute, p.extension(), "of the timers for lost facts and for requests")
+	e.Pace.Max = 5 * time.Minute
+	require.Equal(t, 5*time.Minute, e.Timeout(0))
+	e.Pace.Max = 0
+
+	p.observeWork(5, time.Millisecond, false)
+	require.Equal(t, time.Second, e.Timeout(0), "a quick block ends it")
+	repeat(5)
+	repeat(6) // in a pipeline, before height 5 is applied
+	p.advance(6, members, 1)
+	require.Equal(t, time.Second, e.Timeout(0))
+}
+
+func TestRepetitionsOfASlowBlockDoNotLast(t *testing.T) {
+	for name, work := range map[string]func(*stopwatch, *bodies.Body, time.Duration, time.Duration){
+		"built":     (*stopwatch).built,
+		"validated": (*stopwatch).validated,
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, members := newPacemaker(consensus.Pacemaker{First: time.Second}), unevenRotation(t).Set()
+			e := Epoch{Pace: p.pace, delays: &p.delays}
+			watch := stopwatch{pacemaker: p, round: quickRounds}
+			watch.see(&gate.Fact{Signed: gate.Signed{Bodies: []chain.Hash{{1}}}}, time.Time{})
+			p.advance(4, members, 1)
+			// One block for each height counts, so a chain whose blocks stay slow still adapts.
+			for _, want := range []time.Duration{8, 64, 120} {
+				b := &bodies.Body{Body: wire.Body{Height: p.height + 1}, Hash: chain.Hash{1}}
+				for range 5 {
+					work(&watch, b, 2*time.Minute, 2*time.Minute)
+				}
+				p.advance(b.Height, members, 1)
+				require.Equal(t, want*time.Second, e.Timeout(0))
+			}
+		})
+	}
 }
 
 func TestPauseOfTheProcessIsNoWork(t *testing.T) {

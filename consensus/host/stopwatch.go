@@ -16,6 +16,8 @@ type stopwatch struct {
 	self      int
 	round     uint64 // of the rules
 	proposals []*timedProposal
+
+	firstWorkRound uint64 // the round of the last block that was no repetition
 }
 
 type timedProposal struct {
@@ -59,8 +61,10 @@ func (s *stopwatch) trackFetches(set *bodies.Set, g *gate.Gate, now time.Time) {
 
 // built takes the time in which the application has made a body, and the same without pauses of the process.
 func (s *stopwatch) built(b *bodies.Body, took, worked time.Duration) {
-	if s.pacemaker != nil {
-		s.pacemaker.observeWork(b.Height, worked, true)
+	if s.pacemaker == nil {
+		return
+	}
+	if repetition := s.timeWork(b, worked, true); !repetition {
 		s.pacemaker.observeBuild(took)
 	}
 }
@@ -70,12 +74,28 @@ func (s *stopwatch) validated(b *bodies.Body, took, worked time.Duration) {
 	if s.pacemaker == nil {
 		return
 	}
-	s.pacemaker.observeWork(b.Height, worked, s.round >= quickRounds)
+	if repetition := s.timeWork(b, worked, s.round >= quickRounds); repetition {
+		return
+	}
 	for _, p := range s.proposals {
 		if firstBody(p.Fact) == b.Hash {
 			s.pacemaker.observe(p.Author, transferPhase, p.fetch+took)
 		}
 	}
+}
+
+// timeWork passes the work on a body to the pacemaker, and reports whether it repeats a slow block. A
+// repetition must stay out of the lasting samples: each would raise their limit, and slow down later heights.
+func (s *stopwatch) timeWork(b *bodies.Body, worked time.Duration, trusted bool) (repetition bool) {
+	if !s.pacemaker.observeWork(b.Height, worked, trusted) {
+		s.firstWorkRound = s.round
+		return false
+	}
+	// Rivals within one round, as under ICC, do not show that a round has been too short.
+	if roundFailed := s.round > s.firstWorkRound; trusted && roundFailed {
+		s.pacemaker.addRepetition(worked)
+	}
+	return true
 }
 
 // decided takes a decision of the rules.
