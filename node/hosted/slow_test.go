@@ -1,0 +1,48 @@
+package hosted_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/node/hosted"
+)
+
+const slowHeight = chain.BlockNo(5)
+
+// reachSlowHeight starts the first validators, each with the time that it takes to execute any block of
+// slowHeight. It returns when that height begins.
+func (c *cluster) reachSlowHeight(takes ...time.Duration) {
+	c.Tune = func(i int, cfg *config, _ *hosted.Config) {
+		cfg.Ledger = watched{cfg.Ledger.(coin.Ledger), func(b chain.Block) error {
+			if b.Header.Tip().BlockNo != slowHeight {
+				return nil
+			}
+			return env.Sleep(c.Ctx, takes[i])
+		}}
+	}
+	c.Start(c.All()[:len(takes)]...)
+	c.Reach(slowHeight-1, 0)
+}
+
+// Under these protocols the two fast validators can end a round, but cannot decide alone.
+func TestSlowBlockIsDecidedOnUnequalMachines(t *testing.T) {
+	simulate(t, sample("jolteon", "jolteon modsmart smartbft"), func(c *cluster) {
+		c.reachSlowHeight(time.Minute, time.Minute, 4*time.Minute, 4*time.Minute)
+		c.Timeout = 25 * time.Minute
+		c.Reach(slowHeight, 0)
+	})
+}
+
+// Each turn of the absent validator costs a timeout.
+func TestSlowBlockDoesNotSlowLaterHeights(t *testing.T) {
+	simulate(t, "tendermint", func(c *cluster) {
+		c.reachSlowHeight(time.Minute, time.Minute, time.Minute)
+		c.Timeout = 10 * time.Minute
+		c.Reach(slowHeight, 0, 1, 2)
+		c.Timeout = time.Minute
+		c.Reach(slowHeight+4, 0)
+	})
+}
