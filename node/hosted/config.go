@@ -36,6 +36,10 @@ type Config struct {
 	// Timeout is that of a first round, or of an election. Each further round adds half of it. The
 	// default is two slots, and at least 500 ms.
 	Timeout time.Duration
+	// TimeoutMax, if set, is the Pace.Max of the host: no round's timeout grows beyond it, after failed
+	// rounds or for a slow block. It must be at least Timeout. A block that takes longer than this to be
+	// built and validated may never be decided.
+	TimeoutMax time.Duration
 	// Standby allows a Key that is not in the genesis. The node follows the chain, and votes in the
 	// epochs in which the ledger names that key.
 	Standby bool
@@ -59,6 +63,9 @@ func (c *Config) complete(traits host.Traits) error {
 		return fmt.Errorf("hosted: Config.Interval is %v, but the protocol makes a block in each slot of %v", c.Interval, c.Genesis.SlotLength)
 	}
 	c.Timeout = cmp.Or(c.Timeout, max(2*c.Genesis.SlotLength, timeoutMin))
+	if c.TimeoutMax != 0 && c.TimeoutMax < c.Timeout {
+		return fmt.Errorf("hosted: Config.TimeoutMax is %v, want 0 or at least the %v of Timeout", c.TimeoutMax, c.Timeout)
+	}
 	c.Interval = max(c.Interval, c.Genesis.SlotLength)
 	c.Recent = cmp.Or(max(c.Recent, 0), 1000)
 	if c.Key.IsZero() || ledger.GenesisEpoch(c.Genesis).WeightOf(c.Key.Public()) > 0 {

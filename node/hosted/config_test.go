@@ -43,6 +43,8 @@ func TestNewNamesWhatIsInvalid(t *testing.T) {
 			{host.ErrUnprovable.Error(), merges, unchanged},
 			{"needs the secret", keyed, func(c *Config) { c.Key = sign.ExternalKey(c.Key.Public(), struct{ sign.Signer }{}) }},
 			{"Config.Timeout is -1ns", valid, func(c *Config) { c.Timeout = -1 }},
+			{"TimeoutMax is -1ns", valid, func(c *Config) { c.TimeoutMax = -1 }},
+			{"TimeoutMax is 1s, want 0 or at least the 2s of Timeout", valid, func(c *Config) { c.TimeoutMax = time.Second }},
 			{"Interval is -1ns", valid, func(c *Config) { c.Interval = -1 }},
 			{"a block in each slot", ticks, func(c *Config) { c.Interval = 2 * time.Second }},
 			{"set Config.Standby", valid, func(c *Config) { c.Key = rigKey(4) }},
@@ -57,6 +59,15 @@ func TestNewNamesWhatIsInvalid(t *testing.T) {
 		r.cfg.Standby = true
 		_, err := New(valid, r.cfg)
 		r.NoError(err)
+	})
+}
+
+func TestTimeoutMaxReachesTheReplica(t *testing.T) {
+	runRig(t, func(r *rig) {
+		r.cfg.TimeoutMax = time.Minute
+		_, err := New(spyOn(r, tendermint.Protocol()), r.cfg)
+		r.NoError(err)
+		r.Equal(time.Minute, r.given.Pace.Timeout(1000))
 	})
 }
 

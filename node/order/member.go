@@ -23,10 +23,11 @@ type Config struct {
 	Idle time.Duration
 
 	// These are as in hosted.Config.
-	Interval time.Duration // least time between blocks; default one slot
-	Timeout  time.Duration // of a first round or an election; default two slots, at least 500 ms
-	Standby  bool          // allows a Key that is not in the genesis
-	VoteFrom uint64        // the first height to vote at, after a loss of data
+	Interval   time.Duration // least time between blocks; default one slot
+	Timeout    time.Duration // of a first round or an election; default two slots, at least 500 ms
+	TimeoutMax time.Duration // of any round; default no limit
+	Standby    bool          // allows a Key that is not in the genesis
+	VoteFrom   uint64        // the first height to vote at, after a loss of data
 
 	Versions host.VersionConfig // when an existing network switches to newer rules
 }
