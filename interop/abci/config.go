@@ -37,6 +37,11 @@ type Config struct {
 	Interval      time.Duration // least pause between blocks; default 100ms
 	EmptyInterval time.Duration // pause before a block without transactions; default 1s
 
+	// TimeoutMax, if set, is the Pace.Max of the host: no round's timeout grows beyond it, after failed
+	// rounds or for a slow block. It must be at least Timeout. A block that takes longer than this to be
+	// built and validated may never be decided.
+	TimeoutMax time.Duration
+
 	// EnforceInterval holds back the vote for a block until Interval after the last one, from rule
 	// version 2 on. Without it, one validator with a shorter interval can set the chain's pace.
 	// With it make Timeout at least twice Interval, and under a pipelined protocol twice EmptyInterval.
@@ -45,7 +50,8 @@ type Config struct {
 
 	// CommitWait is the longest that a proposer waits for the signatures of running validators beyond a
 	// quorum. A slower one counts as absent from the last commit. The default is 1s. Make Timeout at
-	// least twice as long, or a validator that withholds its signature can take the turns of others.
+	// least twice as long, and under Algorand four times, or a validator that withholds its signature
+	// can take the turns of others.
 	CommitWait time.Duration
 
 	// Retain is the number of decisions to keep; 0 keeps all. Blocks from the application's
@@ -141,6 +147,9 @@ func (c *Config) complete() error {
 		return fmt.Errorf("%w: GenerationFile: %w", ErrConfig, err)
 	}
 	c.Timeout, c.Interval = cmp.Or(c.Timeout, 2*time.Second), cmp.Or(c.Interval, 100*time.Millisecond)
+	if c.TimeoutMax != 0 && c.TimeoutMax < c.Timeout {
+		return fmt.Errorf("%w: TimeoutMax (--timeout-max) is %v, want 0 or at least the %v of Timeout", ErrConfig, c.TimeoutMax, c.Timeout)
+	}
 	c.EmptyInterval = max(cmp.Or(c.EmptyInterval, time.Second), c.Interval)
 	c.CommitWait = cmp.Or(c.CommitWait, time.Second)
 	if c.Committed == nil {
@@ -154,18 +163,26 @@ func (c *Config) complete() error {
 
 // checkTimeout returns a warning if a correct proposer can run out of time while it waits for its block to be due.
 func (c *Config) checkTimeout() error {
-	name, wait := "CommitWait (--commit-wait, or timeout_commit with skip_timeout_commit)", c.CommitWait
-	if c.EnforceInterval && c.Interval > wait {
-		name, wait = "Interval (timeout_commit)", c.Interval
+	const commitWait = "CommitWait (--commit-wait, or timeout_commit with skip_timeout_commit)"
+	_, traits := c.Protocol.Describe()
+	// wait is the longest that must fit into half a timeout, and want names the timeout for that.
+	wait, want := c.CommitWait, fmt.Sprintf("twice the %v of %s", c.CommitWait, commitWait)
+	// Proposers that compete by lot can wait only briefly, and then enter with a filler: see keepTurn.
+	// A validator that withholds its signature meanwhile has the only real block.
+	if compete := traits.Keyed && !traits.Speculates; compete {
+		wait, want = 2*c.CommitWait, fmt.Sprintf("four times the %v of %s", c.CommitWait, commitWait)
 	}
-	if _, traits := c.Protocol.Describe(); traits.Speculates && c.EmptyInterval > wait {
-		name, wait = "EmptyInterval (--empty-interval or timeout_commit)", c.EmptyInterval
+	if c.EnforceInterval && c.Interval > wait {
+		wait, want = c.Interval, fmt.Sprintf("twice the %v of Interval (timeout_commit)", c.Interval)
+	}
+	if traits.Speculates && c.EmptyInterval > wait {
+		wait, want = c.EmptyInterval, fmt.Sprintf("twice the %v of EmptyInterval (--empty-interval or timeout_commit)", c.EmptyInterval)
 	}
 	if c.Timeout/2 >= wait {
 		return nil
 	}
-	return fmt.Errorf("abci: a faulty validator can take the turns of others: Timeout (--timeout or timeout_propose) is %v, want at least twice the %v of %s",
-		c.Timeout, wait, name)
+	return fmt.Errorf("abci: a faulty validator can take the turns of others: Timeout (--timeout or timeout_propose) is %v, want at least %s",
+		c.Timeout, want)
 }
 
 func checkAddress(app string) error {

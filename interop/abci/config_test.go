@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
@@ -28,6 +29,8 @@ func TestInvalidConfigIsRefused(t *testing.T) {
 		{"are required", func(c *Config) { c.Store = nil }},
 		{"are required", func(c *Config) { c.Network = nil }},
 		{"Timeout is -1ns", func(c *Config) { c.Timeout = -1 }},
+		{"(--timeout-max) is -1ns", func(c *Config) { c.TimeoutMax = -1 }},
+		{"is 1s, want 0 or at least the 2s of Timeout", func(c *Config) { c.Timeout, c.TimeoutMax = 0, time.Second }},
 		{" Interval -1ns", func(c *Config) { c.Interval = -1 }},
 		{"EmptyInterval -1ns", func(c *Config) { c.EmptyInterval = -1 }},
 		{"CommitWait is -1ns", func(c *Config) { c.CommitWait = -1 }},
@@ -66,6 +69,29 @@ func TestEachUnsuitableTraitIsRefused(t *testing.T) {
 	} {
 		require.ErrorIs(t, CheckProtocol(described{traits: traits}), ErrUnsupported, "%+v", traits)
 	}
+}
+
+// paceSpy is a protocol that shows the timeouts of its replica.
+type paceSpy[S any] struct {
+	host.Family[S]
+	pace *consensus.Pacemaker
+}
+
+func spyOnPace[S any](f host.Family[S], pace *consensus.Pacemaker) host.Protocol {
+	return paceSpy[S]{f, pace}
+}
+
+func (s paceSpy[S]) New(c host.Config) (*host.Replica, error) {
+	*s.pace = c.Pace
+	return s.Family.New(c)
+}
+
+func TestTimeoutMaxReachesTheReplica(t *testing.T) {
+	var pace consensus.Pacemaker
+	c := newCluster(t, spyOnPace(tendermint.Protocol(), &pace), 1)
+	c.base.TimeoutMax = time.Minute
+	c.start(0, &journal{}).reach(1)
+	require.Equal(t, time.Minute, pace.Timeout(1000))
 }
 
 func TestGenesisBeyondTheLimitsIsRefused(t *testing.T) {

@@ -9,7 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/algorand"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/icc"
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
@@ -106,6 +108,10 @@ func TestShortTimeoutIsReported(t *testing.T) {
 		"timeout_propose":     {Config{Timeout: 9 * s, Interval: 5 * s, EnforceInterval: true}, "is 9s, want at least twice the 5s of Interval"},
 		"skip_timeout_commit": {Config{Timeout: 3 * s, CommitWait: 5 * s}, "is 3s, want at least twice the 5s of CommitWait"},
 		"a pipeline":          {Config{Protocol: jolteon.Protocol(), EmptyInterval: 5 * s}, "is 2s, want at least twice the 5s of EmptyInterval"},
+		"a keyed pipeline":    {Config{Protocol: icc.Protocol()}, ""},
+		"a lottery":           {Config{Protocol: algorand.Protocol()}, "is 2s, want at least four times the 1s of CommitWait"},
+		"a patient lottery":   {Config{Protocol: algorand.Protocol(), Timeout: 4 * s}, ""},
+		"a paced lottery":     {Config{Protocol: algorand.Protocol(), Interval: 5 * s, EnforceInterval: true}, "twice the 5s of Interval"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, tendermint.Protocol(), 1)

@@ -66,6 +66,12 @@ func TestUpRefusesBadFlags(t *testing.T) {
 	require.ErrorContains(t, up(missing, "--consensus=jolteon"), "runs tendermint")
 }
 
+func TestTimeoutMaxMustCoverTheTimeout(t *testing.T) {
+	_, home := newHome(t)
+	err := execute(t, startCommand(builtin.Catalog()), "--home", home, "--listen=/ip4/127.0.0.1/tcp/0", "--rpc=127.0.0.1:0", "--timeout-max=1s")
+	require.ErrorContains(t, err, "(--timeout-max) is 1s, want 0 or at least the 2s of Timeout")
+}
+
 func TestRollbackRefusesAnUnsuitableHome(t *testing.T) {
 	_, home := newHome(t)
 	rollBack := func() error {

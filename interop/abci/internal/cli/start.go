@@ -85,6 +85,7 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	f.StringSliceVar(&o.config.Requires, "require", nil, "refuse to start without these ABCI calls and RPC routes")
 	f.StringSliceVar(&o.config.CORSOrigins, "cors", nil, "web origins whose pages may use the RPC, or *")
 	f.DurationVar(&o.config.Timeout, "timeout", 0, "timeout of a first round (default timeout_propose, or 2s)")
+	f.DurationVar(&o.config.TimeoutMax, "timeout-max", 0, "longest timeout of any round; it must outlast the slowest block (default: no limit)")
 	f.DurationVar(&o.config.Interval, "interval", 0, "least pause between blocks (default timeout_commit, or 100ms)")
 	f.DurationVar(&o.config.EmptyInterval, "empty-interval", 0, "pause before an empty block (default timeout_commit, or 1s)")
 	f.DurationVar(&o.config.CommitWait, "commit-wait", 0, "longest wait for the signatures of slow validators (default 1s)")
