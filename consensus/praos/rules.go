@@ -55,6 +55,9 @@ func New(g chain.Genesis, p Params) (*Rules, error) {
 // EpochSlots returns the length of an epoch.
 func (r *Rules) EpochSlots() chain.Slot { return r.params.EpochSlots }
 
+// PeriodSlots returns the length of a key period.
+func (r *Rules) PeriodSlots() chain.Slot { return r.params.PeriodSlots }
+
 // Period returns the key period of a slot, for Certificate.Start.
 func (r *Rules) Period(slot chain.Slot) uint64 { return uint64(slot / r.params.PeriodSlots) }
 

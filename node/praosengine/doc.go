@@ -14,7 +14,8 @@
 // # Errors
 //
 // A failure of the store or of Credentials.Save ends the node. A validator whose keys have expired
-// or are not registered goes on as a full node, and emits node.EngineWarning.
+// or are not registered goes on as a full node, and emits node.EngineWarning. During the last eight
+// periods of a certificate from Config.Credentials, the node has the warning "certificate_expiring".
 //
 // # Limits
 //

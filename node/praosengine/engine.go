@@ -67,6 +67,8 @@ type engine struct {
 	signer  *praos.Signer // nil on a full node
 	genesis bootstrap.Rule
 	syncing *stm.Var[*bootstrap.State] // nil while the node has caught up
+
+	certificate *praos.Certificate // of the signer; nil if that certifies its own keys, and never expires
 }
 
 // New returns an engine with the name c.Params.Name(). What depends on the ledger or the store is
@@ -113,6 +115,7 @@ func (e *engine) open(s node.ChainSettings) (err error) {
 		c.JoinStake = s.EpochAt(0)
 	}
 	if c.Credentials != nil {
+		e.certificate = new(c.Credentials.Certificate)
 		e.signer, err = praos.OpenCertifiedSigner(e.rules, *c.Credentials, c.Store)
 	} else if !c.Key.IsZero() {
 		e.signer, err = praos.OpenSigner(e.rules, c.Key, c.Store)

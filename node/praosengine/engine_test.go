@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/praos"
@@ -12,7 +13,9 @@ import (
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/praosengine"
+	"github.com/synodkit/synod/stm"
 )
 
 const f = 0.5
@@ -122,6 +125,38 @@ func TestValidatorFollowsAfterItsCertificateExpires(t *testing.T) {
 		c.Equal(2, nodetest.Query(c, c.Node(1).Health().Stats).Conditions["not_voting"])
 		c.ErrorContains(c.warned(2), params.Name(), "other parameters")
 		c.agree(0, 1)
+	})
+}
+
+func TestValidatorWarnsBeforeItsCertificateExpires(t *testing.T) {
+	simulate(t, 5, 100, func(c *cluster) {
+		const first, periodSlots = 3, 2
+		params := praos.Params{PeriodSlots: periodSlots}
+		hot := kes.NewKey([32]byte{9})
+		c.engines[0].Params = params
+		c.engines[1] = praosengine.Config{Params: params, Credentials: &praos.Credentials{
+			Certificate: praos.Certify(c.Genesis.Hash(), key(1), hot.Public(), 0, first), VRF: key(1), Key: hot,
+			Save: func(context.Context, []byte) error { return nil },
+		}}
+		expiring := func(i int) health.Condition {
+			return nodetest.Query(c, func(tx *stm.Tx) health.Condition {
+				found, _ := c.Running(tx, i).Health().Get(tx, "certificate_expiring")
+				return found
+			})
+		}
+		c.start(0)
+		c.start(1, 0)
+		const end = (first + kes.Periods) * periodSlots
+		for slot := 1; slot <= end; slot++ {
+			c.pass(1)
+			c.Zero(expiring(0), "a validator with its own key needs no renewal")
+			if slot < end-8*periodSlots || slot == end {
+				c.Zero(expiring(1), "slot %d", slot)
+				continue
+			}
+			c.True(expiring(1).Warning, "slot %d", slot)
+			c.Contains(expiring(1).Cause, c.Genesis.SlotStart(end).UTC().Format(time.RFC3339))
+		}
 	})
 }
 

@@ -22,6 +22,7 @@ func (e *engine) forge(ctx context.Context, t *node.Tree) error {
 			return err
 		}
 		last = now.Slot
+		e.noteExpiry(ctx, t, now.Slot)
 		switch err := e.play(ctx, t, now); {
 		case errors.Is(err, praos.ErrCertificate), errors.Is(err, praos.ErrNotLeader):
 			refused, err = now.Slot, fmt.Errorf("this validator cannot make blocks: %w", err)
