@@ -206,6 +206,18 @@ func (p *pacemaker) explainSlowBlock() string {
 	return fmt.Sprintf("the application of the other members, since a block has taken %v here", p.slow.Round(time.Millisecond))
 }
 
+// explainMax says if Pace.Max keeps a first round shorter than the measured blocks call for. Such a
+// stall may never end, although it looks like any other wait for a slow block.
+func (p *pacemaker) explainMax() string {
+	extension := p.roundExtension()
+	wanted := p.pace.First + extension
+	if p.pace.Max <= 0 || extension == 0 || wanted <= p.pace.Max {
+		return ""
+	}
+	return fmt.Sprintf("TimeoutMax (Pace.Max) limits a round to %v, but blocks call for %v: if rounds keep failing, raise it instead of waiting",
+		p.pace.Max, wanted.Round(time.Millisecond))
+}
+
 func (p *pacemaker) observeBuild(took time.Duration) {
 	p.build, p.builtAt = p.blend(p.build, took), p.height
 	p.publish()

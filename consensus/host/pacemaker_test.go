@@ -70,6 +70,17 @@ func TestRepetitionsOfASlowBlockAddUpToALimit(t *testing.T) {
 	require.Equal(t, time.Second, e.Timeout(0))
 }
 
+func TestRepetitionsOfASlowBlockDoNotLengthenALottery(t *testing.T) {
+	p := newPacemaker(consensus.Pacemaker{First: time.Second})
+	p.advance(4, unevenRotation(t).Set(), 1)
+	watch := stopwatch{pacemaker: p, byLot: true}
+	for range 5 {
+		watch.round++
+		watch.timeWork(&bodies.Body{Body: wire.Body{Height: 5}}, time.Minute, true)
+	}
+	require.Equal(t, 3*time.Minute, p.roundExtension())
+}
+
 func TestRepetitionsOfASlowBlockDoNotLast(t *testing.T) {
 	for name, work := range map[string]func(*stopwatch, *bodies.Body, time.Duration, time.Duration){
 		"built":     (*stopwatch).built,
@@ -92,6 +103,17 @@ func TestRepetitionsOfASlowBlockDoNotLast(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestShortMaxIsExplained(t *testing.T) {
+	p, members := newPacemaker(consensus.Pacemaker{First: time.Second, Max: 2 * time.Second}), unevenRotation(t).Set()
+	p.advance(4, members, 1)
+	p.observeBuild(time.Second)
+	require.Empty(t, p.explainMax())
+	p.observeBuild(3 * time.Second) // too quick for a slow block
+	require.Contains(t, p.explainMax(), "limits a round to 2s, but blocks call for 6s")
+	p.pace.Max = 0
+	require.Empty(t, p.explainMax())
 }
 
 func TestPauseOfTheProcessIsNoWork(t *testing.T) {

@@ -193,6 +193,7 @@ func (h *runner) plan(ctx context.Context) error {
 	h.relay.SendCompleted()
 	h.report.discarded(ctx, h.bodies.Sweep())
 	h.report.Waiting = cmp.Or(h.task.busy, h.report.Waiting, h.pacemaker.explainSlowBlock())
+	h.report.cutShort = h.pacemaker.explainMax()
 	return nil
 }
 

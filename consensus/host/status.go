@@ -41,6 +41,7 @@ type Status struct {
 
 	heard    map[consensus.ID]sighting // as of the last decision
 	disputed string                    // describes a sign of divergence since the last decision
+	cutShort string                    // says that Pace.Max keeps rounds shorter than blocks call for
 }
 
 // MemberStatus is a member and what it has said in the current round.
@@ -84,6 +85,9 @@ func (s Status) Explain(name func(consensus.ID) string) string {
 	text := s.explainWait(name)
 	if s.Running && !s.Idle && s.disputed != "" {
 		text += "; " + s.disputed
+	}
+	if s.Running && !s.Idle && s.cutShort != "" {
+		text += "; " + s.cutShort
 	}
 	if s.Running && s.EraConflict != "" {
 		text += "; " + s.EraConflict

@@ -18,6 +18,7 @@ type stopwatch struct {
 	proposals []*timedProposal
 
 	firstWorkRound uint64 // the round of the last block that was no repetition
+	byLot          bool   // the proposers of a round compete by lot, as in Algorand
 }
 
 type timedProposal struct {
@@ -91,8 +92,9 @@ func (s *stopwatch) timeWork(b *bodies.Body, worked time.Duration, trusted bool)
 		s.firstWorkRound = s.round
 		return false
 	}
-	// Rivals within one round, as under ICC, do not show that a round has been too short.
-	if roundFailed := s.round > s.firstWorkRound; trusted && roundFailed {
+	// Rivals within one round, as under ICC, do not show that a round has been too short. In a lottery,
+	// rounds fail because members choose different proposals, so longer ones would only prolong the halt.
+	if tooShort := s.round > s.firstWorkRound && !s.byLot; trusted && tooShort {
 		s.pacemaker.addRepetition(worked)
 	}
 	return true
