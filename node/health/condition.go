@@ -28,13 +28,15 @@ const (
 	Unreachable      Kind = "unreachable"       // a configured peer has no working connection
 	ValidatorChurn   Kind = "validator_churn"   // many blocks change the validators, and are kept for ever
 	UpgradeNeeded    Kind = "upgrade_needed"    // the chain has scheduled an upgrade that this program lacks
+
+	CertificateExpiring Kind = "certificate_expiring" // a Praos validator will soon be unable to make blocks
 )
 
 // Kinds returns the kinds that a node reports, with causes before their symptoms.
 func Kinds() []Kind {
 	return []Kind{
 		Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongEra, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting, Weakened, PeerLimit,
-		Unseated, AbsentValidators, Unreachable, ValidatorChurn, UpgradeNeeded,
+		Unseated, AbsentValidators, Unreachable, ValidatorChurn, UpgradeNeeded, CertificateExpiring,
 	}
 }
 

@@ -150,6 +150,8 @@ func TestValidatorWarnsBeforeItsCertificateExpires(t *testing.T) {
 		for slot := 1; slot <= end; slot++ {
 			c.pass(1)
 			c.Zero(expiring(0), "a validator with its own key needs no renewal")
+			stats := nodetest.Query(c, func(tx *stm.Tx) health.Stats { return c.Running(tx, 1).Health().Stats(tx) })
+			c.Contains(stats.Conditions, "certificate_expiring", "the metric exists before the warning does")
 			if slot < end-8*periodSlots || slot == end {
 				c.Zero(expiring(1), "slot %d", slot)
 				continue
