@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -125,4 +126,31 @@ func TestScreenBlamesOnlyTheRefusedWord(t *testing.T) {
 	if assert.Len(t, refused, 1) {
 		assert.Equal(t, fit[1].ID, refused[0].ID)
 	}
+}
+
+// metered allows three words in a block. It counts them in the state, where "|" ends a block.
+type metered struct{ words }
+
+func (l metered) Apply(state []string, b chain.Block) ([]string, error) {
+	state, err := l.words.Apply(state, b)
+	if err != nil {
+		return nil, err
+	}
+	if len(state) > 3 && !slices.Contains(state[len(state)-4:], "|") {
+		return nil, errors.New("the block is full")
+	}
+	return slices.Concat(state, []string{"|"}), nil
+}
+
+func TestWordsBeyondTheLimitOfABlockWaitForTheNext(t *testing.T) {
+	simulate(t, func(ctx context.Context, s *registry.Scope) {
+		var log strings.Builder
+		n := must(startWith(ctx, s, store.NewMemory(), metered{}, &log))
+		for i := range 10 {
+			must(n.pool.Submit(ctx, fmt.Append(nil, "w", i)))
+		}
+		assert.NoError(t, env.Sleep(ctx, time.Minute))
+		assert.Equal(t, mempool.Included, stageOf(ctx, n, "w9"))
+		assert.Empty(t, log.String())
+	})
 }

@@ -74,19 +74,29 @@ func (n *node) screen(tip chain.Tip, state []string, fit []mempool.Entry[string]
 	if n.tryApply(tip, state) != nil { // no word is to blame, as when Apply checks the work
 		return fit, nil
 	}
+	after := state
 	for _, e := range fit {
-		next, err := n.ledger.Check(state, e.X)
-		if err != nil { // it needs a refused word, and leaves the pool with that
+		next, err := n.ledger.Check(after, e.X)
+		if err != nil { // it needs a word that is left out
 			continue
 		}
-		if err := n.tryApply(tip, state, e); err != nil {
+		if n.tryApply(tip, after, e) == nil {
+			passed = append(passed, e)
+			after = next
+		} else if err := n.blame(tip, state, e); err != nil {
 			refused = append(refused, mempool.Rejection{ID: e.ID, Err: err})
-			continue
 		}
-		passed = append(passed, e)
-		state = next
 	}
 	return passed, refused
+}
+
+// blame returns why Apply refuses a word that Check accepts as the first of a block, or nil. A refusal
+// behind other words proves nothing, since the state may count those towards a limit of the block.
+func (n *node) blame(tip chain.Tip, state []string, e mempool.Entry[string]) error {
+	if _, err := n.ledger.Check(state, e.X); err != nil {
+		return nil
+	}
+	return n.tryApply(tip, state, e)
 }
 
 // tryApply returns why Apply refuses a block after tip that has the given words, but no work yet.
