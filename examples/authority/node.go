@@ -4,16 +4,13 @@ import (
 	"context"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/relay"
 	"github.com/synodkit/synod/registry"
-	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
-	"github.com/synodkit/synod/trace"
 )
 
 const (
@@ -30,15 +27,26 @@ type Node struct {
 	schedule *leaderschedule.Schedule
 	blocks   *relay.Relay
 	store    store.Store
+	ledger   rules
+}
+
+// rules is what the chain and the pool need of a ledger.
+type rules interface {
+	chainsel.Ledger[State]
+	mempool.Ledger[State, Payment]
 }
 
 // Start resumes the node that st holds. All nodes of a network need the same genesis and initial state.
 func Start(ctx context.Context, s *registry.Scope, st store.Store, genesis chain.Genesis, initial State) (*Node, error) {
+	return startWith(ctx, s, st, genesis, initial, newLedger(genesis))
+}
+
+// startWith lets tests use a stricter ledger.
+func startWith(ctx context.Context, s *registry.Scope, st store.Store, genesis chain.Genesis, initial State, payments rules) (*Node, error) {
 	schedule, err := leaderschedule.New(genesis)
 	if err != nil {
 		return nil, err
 	}
-	payments := newLedger(genesis)
 	c, err := chainsel.Open(ctx, s, chainsel.Config[State]{
 		Genesis: genesis.Tip(), Initial: initial, Ledger: payments, Store: st, K: k,
 		CheckHeader:    schedule.CheckHeader,
@@ -54,39 +62,5 @@ func Start(ctx context.Context, s *registry.Scope, st store.Store, genesis chain
 		return nil, err
 	}
 	blocks := relay.New(s, c, relay.Config{SlotStart: genesis.SlotStart})
-	return &Node{c, pool, append(blocks.Sessions, relay.Transactions(pool)), schedule, blocks, st}, nil
-}
-
-// Forge makes a block in each slot of a leader's key, until ctx ends. The tracer receives what became of each slot.
-func (n *Node) Forge(ctx context.Context, key sign.PrivateKey, tracer trace.Tracer[leaderschedule.Event]) error {
-	signer, err := leaderschedule.OpenSigner(n.schedule, key, n.store)
-	if err != nil {
-		return err
-	}
-	return leaderschedule.Forger{Signer: signer, Tip: n.Chain.Tip, Body: n.body, Submit: n.submit, Tracer: tracer}.Run(ctx)
-}
-
-func (n *Node) body(tx *stm.Tx, _ chain.Slot, tip chain.Tip) func() []byte {
-	tx.Check(!n.blocks.HoldsBack(tx))
-	state, pending := n.Chain.Selection(tx).State, n.Pool.Snapshot(tx)
-	return func() []byte {
-		raws := [][]byte{}
-		for _, e := range pending.FitEntries(tip, state, paymentBytesMax) {
-			raws = append(raws, e.Raw)
-		}
-		body, _ := chain.Marshal(raws) // a short list of bytes always has an encoding
-		return body
-	}
-}
-
-func (n *Node) submit(ctx context.Context, b chain.Block) error {
-	added, err := n.Chain.AddBlock(ctx, b)
-	if err != nil {
-		return err
-	}
-	result, err := added.Wait(ctx)
-	if err != nil {
-		return err
-	}
-	return result.Err
+	return &Node{c, pool, append(blocks.Sessions, relay.Transactions(pool)), schedule, blocks, st, payments}, nil
 }
