@@ -3,7 +3,8 @@
 //
 // While the reader keeps up, a write returns only once its line is out. So a burst loses nothing, a crash
 // loses no earlier line, and the lines of several outputs keep their order. Writes wait at most 100 ms in
-// a row, and a tenth of the time. Beyond that they go to a queue and return at once, until the reader has caught up.
+// a row, and a tenth of the time, not counting waits of up to 0.2 ms. Beyond that they go to a queue and
+// return at once, until the reader has caught up.
 //
 // # Concurrency
 //

@@ -18,6 +18,10 @@ const (
 	lineWait = 100 * time.Millisecond
 	restTime = time.Second
 
+	// A line that is out within freeWait costs none of lineWait. Otherwise a burst would use that up even
+	// with the quickest reader, and a log.Fatal after it would be lost.
+	freeWait = 200 * time.Microsecond
+
 	// A queue of queueBytesMax waits up to roomWait for the reader to take roomBytes.
 	queueBytesMax = 4 << 20
 	roomBytes     = 128 << 10
@@ -159,8 +163,11 @@ func (q *queue) awaitLine() bool {
 	began := env.Now(ctx)
 	used := max(q.rested.Sub(began), 0) / restPerWait
 	out := q.awaitFor(lineWait-used, q.caughtUp())
-	// Other writes may have waited meanwhile. Together they can use up no more than lineWait.
 	now := env.Now(ctx)
+	if out && now.Sub(began) <= freeWait {
+		return true
+	}
+	// Other writes may have waited meanwhile. Together they can use up no more than lineWait.
 	rest := max(q.rested.Sub(began), 0) + now.Sub(began)*restPerWait
 	q.rested = began.Add(min(rest, now.Sub(began)+restTime))
 	return out

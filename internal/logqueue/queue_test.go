@@ -105,6 +105,18 @@ func TestALineIsOutWhenItsWriteReturns(t *testing.T) {
 	})
 }
 
+// A log.Fatal or a panic flushes no queue.
+func TestABurstToAQuickReaderLeavesNoLineWaiting(t *testing.T) {
+	const pause = 100 * time.Microsecond
+	withReader(t, 0, pause, func(t *testing.T, r *reader, q *queue) {
+		const lines = int(2 * lineWait / pause)
+		for range lines {
+			io.WriteString(q, "line\n")
+		}
+		require.Equal(t, lines, strings.Count(r.String(), "\n"))
+	})
+}
+
 func TestABurstLosesNothing(t *testing.T) {
 	for _, away := range []time.Duration{0, roomWait / 2} {
 		withReader(t, away, 10*time.Millisecond, func(t *testing.T, r *reader, q *queue) {
