@@ -111,7 +111,7 @@ func (o *omissions) missing() string {
 		return ""
 	case o.traits.Gadget: // it builds nothing
 		return ""
-	case !o.built && o.led > 1: // a member that has not led had no reason to build
+	case !o.built && o.led > 1: // only a leader builds; waiting for its second turn is a chosen margin
 		return "the rules to send host.Build"
 	case o.built && !o.validated && o.takes.validated: // the table expects an answer, and never asks
 		return "the rules to send host.Validate"

@@ -24,8 +24,9 @@ type Params struct {
 	Seats      int    // how many validators are elected; at most 512
 	Period     int64  // between two payments of rewards, each of which an election follows
 
-	// Unbonding is how long stake can still be slashed once it no longer votes. Nodes and light clients
-	// need a trust period that is shorter.
+	// Unbonding is how long stake must wait, once it no longer votes, before it can be withdrawn. Punish
+	// reaches all stake until it is withdrawn, also after this wait. Nodes and light clients need a
+	// trust period that is shorter.
 	Unbonding int64
 
 	// Silence is how long a validator may send no heartbeat before it loses its reward and is jailed.
