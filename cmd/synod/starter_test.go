@@ -50,6 +50,9 @@ func TestHelpFitsOnTwoScreens(t *testing.T) {
 	for _, command := range []string{"up", "new", "settings", "completion"} {
 		require.Contains(t, help, "\n  "+command+" ")
 	}
+	_, local, _ := strings.Cut(help, "Local Network Commands:")
+	local, _, _ = strings.Cut(local, "\n\n")
+	require.Contains(t, local, "\n  new ", "a newcomer looks for it beside up")
 	require.Contains(t, run(t, program(), "completion bash"), "complete -o default")
 	require.Contains(t, run(t, program(), "up --help"), "--until-block")
 	require.Contains(t, run(t, plain(), "--help"), "--until-block")
