@@ -29,7 +29,7 @@ func TestOffStaysOff(t *testing.T) {
 	require.False(t, ran)
 }
 
-// TestOffAllocates is the planted bug: an event that is an interface is made before the tracer looks.
+// TestOffAllocatesNothing includes the planted bug: an event that is an interface is made before the tracer looks.
 func TestOffAllocatesNothing(t *testing.T) {
 	ctx := context.Background()
 	var off Tracer[event]

@@ -40,9 +40,35 @@ func packagesRule() Rule {
 	}
 }
 
+func indexRule() Rule {
+	const front = "docs/README.md"
+	return Rule{
+		Name:  "index",
+		Holds: front + ", or the README of its own folder, links every page under docs",
+		Tree: func(p *Pass) {
+			listed := map[string]bool{front: true}
+			for index, text := range p.Tree.Prose {
+				if !strings.HasPrefix(index, "docs/") || path.Base(index) != "README.md" {
+					continue
+				}
+				for _, link := range links(text) {
+					file, _, _ := strings.Cut(link, "#")
+					page := path.Join(path.Dir(index), file)
+					if index == front || page != index && path.Dir(page) == path.Dir(index) {
+						listed[page] = true
+					}
+				}
+			}
+			for page := range p.Tree.Prose {
+				if strings.HasPrefix(page, "docs/") && !listed[page] {
+					p.ReportLine(page, 1, "no index links this page: list it in %s, or in the README of its folder", front)
+				}
+			}
+		},
+	}
+}
+
 func linkRule() Rule {
-	code := regexp.MustCompile("`[^`]*`")
-	link := regexp.MustCompile(`\]\(([^):]+)\)`) // a target with a scheme is not checked
 	mention := regexp.MustCompile(`\bdocs/[\w./-]+\.md\b`)
 	return Rule{
 		Name:  "link",
@@ -51,11 +77,9 @@ func linkRule() Rule {
 		Tree: func(p *Pass) {
 			pages := p.Tree.allProse()
 			for page, text := range pages {
-				for number, line := range proseLines(text) {
-					for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(line, ""), -1) {
-						if !p.Tree.resolves(pages, page, m[1]) {
-							p.ReportLine(page, number, "link to %s is broken: no such file or heading", m[1])
-						}
+				for number, link := range links(text) {
+					if !p.Tree.resolves(pages, page, link) {
+						p.ReportLine(page, number, "link to %s is broken: no such file or heading", link)
 					}
 				}
 			}
@@ -136,6 +160,21 @@ func anchor(heading string) string {
 		}
 		return -1
 	}, strings.TrimSpace(strings.TrimLeft(heading, "#")))
+}
+
+// links yields the targets of a page's relative links, with the numbers of their lines.
+func links(text string) iter.Seq2[int, string] {
+	code := regexp.MustCompile("`[^`]*`")
+	link := regexp.MustCompile(`\]\(([^):]+)\)`) // a target with a scheme is left out
+	return func(yield func(int, string) bool) {
+		for number, line := range proseLines(text) {
+			for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(line, ""), -1) {
+				if !yield(number, m[1]) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // proseLines yields the lines outside fenced code blocks, with their numbers.

@@ -5,6 +5,7 @@ import "strings"
 func manualPlants() map[string][]plant {
 	const guide = "-- README.md --\n## Install, run `it`\n```sh\n# comment\n```\n-- docs/guides/a.md --\n# Top\n"
 	const nested = guide + "-- a/go.mod --\nmodule a\n-- a/README.md --\n# Own\n"
+	const folder = "-- docs/README.md --\n[decisions](adr/README.md)\n-- docs/adr/README.md --\n"
 	const alerts = guide + "-- deploy/alerts.yaml --\n- alert: A\n  runbook_url: \"docs/guides/a.md#top\"\n- alert: B\n"
 	return map[string][]plant{
 		"runbook": {
@@ -23,6 +24,13 @@ func manualPlants() map[string][]plant {
 			{name: "in its folder's README", tree: "-- stm/README.md --\n`stm`\n-- stm/x.go --\npackage stm\n"},
 			{name: "in another README", tree: "-- p2p/README.md --\n`stm`\n-- stm/x.go --\npackage stm\n", want: []string{"docs/packages.md:1: `stm`"}},
 			{name: "listed or internal", tree: "-- docs/packages.md --\n`stm`\n-- stm/x.go --\npackage stm\n-- stm/internal/a/x.go --\npackage a\n"},
+		},
+		"index": {
+			{name: "unlisted", tree: "-- docs/README.md --\n`[a](a.md)`\n-- docs/a.md --\n", want: []string{"docs/a.md:1: no index"}},
+			{name: "linked by a page", tree: "-- docs/README.md --\n[a](a.md)\n-- docs/a.md --\n[b](b.md)\n-- docs/b.md --\n", want: []string{"docs/b.md:1: no index"}},
+			{name: "unlisted folder", tree: "-- docs/adr/README.md --\n[top](README.md) [a](a.md)\n-- docs/adr/a.md --\n", want: []string{"docs/adr/README.md:1: no index"}},
+			{name: "in another folder's README", tree: folder + "[b](../b.md)\n-- docs/b.md --\n", want: []string{"docs/b.md:1: no index"}},
+			{name: "in its folder's README", tree: folder + "[a](a.md#top)\n-- docs/adr/a.md --\n-- stm/README.md --\n"},
 		},
 		"link": {
 			{name: "no file", tree: guide + "[`x`](../README.md)\n", want: []string{"docs/guides/a.md:2: ../README.md"}},

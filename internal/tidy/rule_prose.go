@@ -3,7 +3,6 @@ package tidy
 import (
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -34,32 +33,6 @@ func readmeRule() Rule {
 			}
 		},
 	}
-}
-
-func evidenceRule() Rule {
-	evidence := regexp.MustCompile(`\b([a-z0-9/]+)\.((?:Test|Benchmark|Example|Fuzz)[A-Z]\w*)`) // a package's directory and a test of it
-	return Rule{
-		Name:  "evidence",
-		Holds: "every test that prose names as package.TestName exists",
-		Tree: func(p *Pass) {
-			for _, name := range slices.Sorted(maps.Keys(p.Tree.Prose)) {
-				line := 0
-				for text := range strings.Lines(p.Tree.Prose[name]) {
-					line++
-					for _, m := range evidence.FindAllStringSubmatch(text, -1) {
-						if pkg := p.Tree.byDir[m[1]]; pkg == nil || !pkg.hasTest(m[2]) {
-							p.ReportLine(name, line, "%s does not exist: name the test that shows it now", m[0])
-						}
-					}
-				}
-			}
-		},
-	}
-}
-
-// hasTest reports whether one of the package's tests has a name.
-func (p *Package) hasTest(name string) bool {
-	return slices.ContainsFunc(p.Files, func(f *File) bool { return f.Test && f.AST.Scope.Lookup(name) != nil })
 }
 
 // compiled reports the snippets of a text that are in none of the sources.

@@ -14,10 +14,5 @@ func prosePlants() map[string][]plant {
 			{name: "snippet of a guide in a main", tree: guide + "-- examples/x/main.go --\npackage main\nfunc g() {\n\tx := f(1)\n}\n"},
 			{name: "snippet indented otherwise", tree: readme + "-- stm/example_test.go --\npackage stm\nfunc Example() {\n\tx := f(1)\n\tuse(x)\n}\n"},
 		},
-		"evidence": {
-			{name: "test nowhere", tree: "-- docs/guide.md --\n\nshown by p2p/sync.TestLiar\n", want: []string{"docs/guide.md:2: p2p/sync.TestLiar does not exist"}},
-			{name: "test of another package", tree: "-- docs/guide.md --\nshown by stm.TestLiar\n-- env/x_test.go --\npackage env\nfunc TestLiar() {}\n", want: []string{"docs/guide.md:1: does not exist"}},
-			{name: "test named", tree: "-- docs/guide.md --\nshown by p2p/sync.TestLiar\n-- p2p/sync/x_test.go --\npackage sync_test\nfunc TestLiar() {}\n"},
-		},
 	}
 }

@@ -9,7 +9,7 @@ func Rules() []Rule {
 		goRule(), worldRule(), sleepRule(), contextRule(), protocolRule(), processRule(), globalRule(),
 		fileRule(), functionRule(), methodsRule(), ifRule(), formatRule(),
 		docRule(), sectionRule(), commentRule(), readmeRule(), evidenceRule(), leaksRule(),
-		linkRule(), runbookRule(), packagesRule(), readmeLengthRule(),
+		linkRule(), runbookRule(), packagesRule(), indexRule(), readmeLengthRule(),
 	}
 }
 
