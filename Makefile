@@ -85,7 +85,7 @@ bench-trace:
 testnet:
 	go run ./examples/testnet
 
-# The chain database beside its peers and its bars (docs/chain-costs.md). A quarter of an hour.
+# Chain selection and the mempool, beside their baselines (bench/README.md). A quarter of an hour.
 .PHONY: bench-chain
 bench-chain:
 	go test ./chainsel -run '^$$' -bench 'BulkSync|Restart' -benchtime 3x -timeout 30m -long

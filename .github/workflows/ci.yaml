@@ -1,4 +1,4 @@
-# All checks are in .ci/run, so that they also run on a developer's machine.
+# All checks but govulncheck are in .ci/run, so that they also run on a developer's machine.
 # Each change gets the gate. The nightly run, and one that is started by hand, get the full form.
 name: CI
 
@@ -49,3 +49,18 @@ jobs:
         if: github.event_name != 'push' && github.event_name != 'pull_request'
         run: bash .ci/run full
       - run: docker build --build-arg MAIN=./cmd/synod .
+
+  # This job is not in .ci/run, because its result changes with Go's vulnerability database, which it
+  # downloads. It covers the main module. It has not run yet, on GitHub or elsewhere.
+  vulnerabilities:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true # an older patch release would report the faults of its standard library
+      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
