@@ -11,8 +11,8 @@ import (
 	"github.com/synodkit/synod/sync/topic"
 )
 
-// BenchmarkPublish publishes to subscribers that are not there to take. The peer sends to a channel for each, dropping
-// what does not fit, under the lock that guards the list of subscribers.
+// BenchmarkPublish publishes to subscribers that are not there to take. The baseline sends to a channel for each,
+// under the lock that guards the list of subscribers. Like the topic, it keeps the newest values.
 func BenchmarkPublish(b *testing.B) {
 	ctx := context.Background()
 	for _, subscribers := range []int{1, 10, 100} {
@@ -40,6 +40,8 @@ func BenchmarkPublish(b *testing.B) {
 					select {
 					case c <- v:
 					default:
+						<-c
+						c <- v
 					}
 				}
 				mu.RUnlock()

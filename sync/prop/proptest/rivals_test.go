@@ -158,25 +158,33 @@ func alone() []match {
 	}
 }
 
+// publishing publishes one value, which every subscriber then receives. Without the receiving, the
+// baseline's channels would fill up, and it would time sends that fail.
 func publishing(subscribers int) match {
 	t := topic.New[int](64)
+	subscriptions := make([]*topic.Subscription[int], subscribers)
 	var mu sync.RWMutex
 	channels := make([]chan int, subscribers)
-	for i := range channels {
+	for i := range subscribers {
+		inTx(func(tx *stm.Tx) { subscriptions[i] = t.Subscribe(tx, 64) })
 		channels[i] = make(chan int, 64)
-		inTx(func(tx *stm.Tx) { t.Subscribe(tx, 64) })
 	}
-	return match{fmt.Sprintf("publish with %d subscribers", subscribers), []rival{
-		{"", repeat(func() { _, _ = prop.Send(background, t, 1) })},
+	return match{fmt.Sprintf("Topic, publish to %d and receive", subscribers), []rival{
+		{"", repeat(func() {
+			_, _ = prop.Send(background, t, 1)
+			for _, s := range subscriptions {
+				_, _ = prop.Recv(background, s)
+			}
+		})},
 		{"a channel for each", repeat(func() {
 			mu.RLock()
 			for _, c := range channels {
-				select {
-				case c <- 1:
-				default:
-				}
+				c <- 1
 			}
 			mu.RUnlock()
+			for _, c := range channels {
+				<-c
+			}
 		})},
 	}}
 }
