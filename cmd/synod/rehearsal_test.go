@@ -51,12 +51,14 @@ func runScript(t *testing.T, lines []string) {
 }
 
 // serveNode runs a node of the directory net, which must not end by itself.
-func serveNode(t *testing.T, i int) (stop func()) {
+func serveNode(t *testing.T, i int) (stop func()) { return serveFolder(t, fmt.Sprint("net/node", i)) }
+
+func serveFolder(t *testing.T, dir string, flags ...string) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
-		err := testnet.Run(ctx, program(), []string{"node", "--home", fmt.Sprint("net/node", i)}, io.Discard, io.Discard)
-		assert.Error(t, ctx.Err(), "node %d has stopped: %v", i, err)
+		err := testnet.Run(ctx, program(), append([]string{"node", "--home", dir}, flags...), io.Discard, io.Discard)
+		assert.Error(t, ctx.Err(), "the node in %s has stopped: %v", dir, err)
 	})
 	t.Cleanup(running.Wait)
 	return func() {
