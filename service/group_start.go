@@ -79,7 +79,7 @@ func (g *group) noteFounding(id *identity) {
 	}
 }
 
-// startTasks starts the tasks of all components. DESIGN.md says whose each is.
+// startTasks starts the tasks of all components, which DESIGN.md lists.
 func (g *group) startTasks(s *registry.Scope) {
 	s.Go("requests", func(ctx context.Context) error {
 		defer g.links.pool.Close(ctx)
