@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"regexp"
 	"strings"
 
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
+
+	"github.com/synodkit/synod/internal/redact"
 )
 
 const tracesPath = "/v1/traces"
@@ -54,7 +55,7 @@ func newExporter(ctx context.Context, endpoint string, grpc bool) (sdk.SpanExpor
 		if _, _, err := net.SplitHostPort(endpoint); err == nil && grpc && !strings.Contains(endpoint, "@") {
 			return otlptracegrpc.New(ctx, otlptracegrpc.WithEndpoint(endpoint))
 		}
-		return nil, fmt.Errorf("OTLP endpoint %.200q: want an HTTP URL such as http://localhost:4318", WithoutLogin(endpoint))
+		return nil, fmt.Errorf("OTLP endpoint %.200q: want an HTTP URL such as http://localhost:4318", redact.URL(endpoint))
 	}
 	if grpc {
 		return otlptracegrpc.New(ctx, otlptracegrpc.WithEndpointURL(endpoint))
@@ -64,10 +65,4 @@ func newExporter(ctx context.Context, endpoint string, grpc bool) (sdk.SpanExpor
 		options = append(options, otlptracehttp.WithHTTPClient(newClient(u)))
 	}
 	return otlptracehttp.New(ctx, options...)
-}
-
-// WithoutLogin returns an endpoint for a message. It hides all between the scheme and the last @, because
-// a malformed URL does not show where its password begins.
-func WithoutLogin(endpoint string) string {
-	return regexp.MustCompile(`(?s)^(\w+://)?.*@`).ReplaceAllString(endpoint, "${1}***@")
 }
