@@ -24,11 +24,11 @@ type strict struct{ ledger }
 func (l strict) Apply(s State, b chain.Block) (State, error) {
 	raws := must(l.Transactions(b))
 	if len(raws) > 3 {
-		return nil, errors.New("the block is full")
+		return State{}, errors.New("the block is full")
 	}
 	for _, raw := range raws {
 		if must(l.Parse(raw)).Amount < uint64(b.Header.Slot()) {
-			return nil, errors.New("the payment has expired")
+			return State{}, errors.New("the payment has expired")
 		}
 	}
 	return l.ledger.Apply(s, b)
@@ -48,7 +48,8 @@ func TestRulesOfApplyDoNotHaltALeader(t *testing.T) {
 			defer s.Stop()
 			key := keyOf(0)
 			genesis := newGenesis(env.Now(ctx).Add(-10*time.Second), key.Public())
-			n := must(startWith(ctx, s, store.NewMemory(), genesis, State{key.Public(): {Balance: 1000}}, strict{newLedger(genesis)}))
+			initial := State{}.Set(key.Public(), Account{Balance: 1000})
+			n := must(startWith(ctx, s, store.NewMemory(), genesis, initial, strict{newLedger(genesis)}))
 			var ids []chain.Hash
 			for nonce, amount := range c.amounts {
 				p := Payment{From: key.Public(), To: keyOf(1).Public(), Amount: amount, Nonce: uint64(nonce)}

@@ -3,17 +3,18 @@ package authority
 import (
 	"errors"
 	"fmt"
-	"maps"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/stm/persist"
 )
 
 // Account is what a key owns, and how many payments it has made.
 type Account struct{ Balance, Nonce uint64 }
 
-// State holds the accounts. It is never modified, and the sum of its balances must fit into a uint64.
-type State map[sign.PublicKey]Account
+// State holds the accounts, whose balances must add up to a uint64. Its zero value is empty. Set returns a
+// new state without copying all accounts, and leaves the old one to the forks that share it.
+type State = persist.Trie[sign.PublicKey, Account]
 
 // Payment is valid if its Amount is positive and covered, and its Nonce is that of the sender's account.
 type Payment struct {
@@ -58,16 +59,13 @@ func (l ledger) Parse(raw []byte) (Payment, error) {
 }
 
 func (ledger) Check(s State, p Payment) (State, error) {
-	from := s[p.From]
+	from, _ := s.Get(p.From) // an unknown key has an empty account
 	if from.Nonce != p.Nonce || from.Balance < p.Amount {
-		return nil, fmt.Errorf("payment of %d with nonce %d, but the account is %+v", p.Amount, p.Nonce, from)
+		return State{}, fmt.Errorf("payment of %d with nonce %d, but the account is %+v", p.Amount, p.Nonce, from)
 	}
-	next := State{}
-	maps.Copy(next, s) // forks share the old state
-	next[p.From] = Account{from.Balance - p.Amount, from.Nonce + 1}
-	to := next[p.To]
-	next[p.To] = Account{to.Balance + p.Amount, to.Nonce}
-	return next, nil
+	s = s.Set(p.From, Account{from.Balance - p.Amount, from.Nonce + 1})
+	to, _ := s.Get(p.To)
+	return s.Set(p.To, Account{to.Balance + p.Amount, to.Nonce}), nil
 }
 
 func (ledger) Transactions(b chain.Block) ([][]byte, error) {
@@ -80,16 +78,16 @@ func (ledger) Transactions(b chain.Block) ([][]byte, error) {
 func (l ledger) Apply(s State, b chain.Block) (State, error) {
 	raws, err := l.Transactions(b)
 	if err != nil {
-		return nil, err
+		return State{}, err
 	}
 	for _, raw := range raws {
 		p, err := l.Parse(raw)
 		if err != nil {
-			return nil, err
+			return State{}, err
 		}
 		s, err = l.Check(s, p)
 		if err != nil {
-			return nil, err
+			return State{}, err
 		}
 	}
 	return s, nil

@@ -3,6 +3,8 @@ package authority
 import (
 	"context"
 	"fmt"
+	"maps"
+	"runtime"
 	"testing"
 	"time"
 
@@ -55,10 +57,10 @@ type network struct {
 
 func simulate(t *testing.T, script func(context.Context, *network)) {
 	report := sim.Run(1, func(ctx context.Context) error {
-		w := &network{t: t, initial: State{}, net: simnet.New(simnet.Config{Latency: 20 * time.Millisecond})}
+		w := &network{t: t, net: simnet.New(simnet.Config{Latency: 20 * time.Millisecond})}
 		w.genesis = newGenesis(env.Now(ctx), keyOf(0).Public(), keyOf(1).Public(), keyOf(2).Public())
 		for i := range w.machines {
-			w.initial[keyOf(i).Public()] = Account{Balance: 100}
+			w.initial = w.initial.Set(keyOf(i).Public(), Account{Balance: 100})
 			w.machines[i], w.disks[i] = simnode.New(ctx, fmt.Sprint("n", i), simnode.Clock{}), simdisk.New(simdisk.Config{})
 			w.machines[i].UseMonotonicClock()
 		}
@@ -106,9 +108,9 @@ func TestPaymentsSurviveAPartitionAndAPowerLoss(t *testing.T) {
 		w.start(ctx, 2)
 		assert.NoError(t, w.net.Heal(ctx))
 		w.wait(ctx, 30*time.Second)
-		want := State{keyOf(0).Public(): {90, 1}, keyOf(1).Public(): {115, 0}, keyOf(2).Public(): {95, 1}}
+		want := map[sign.PublicKey]Account{keyOf(0).Public(): {90, 1}, keyOf(1).Public(): {115, 0}, keyOf(2).Public(): {95, 1}}
 		for _, n := range w.nodes {
-			assert.Equal(t, want, must(stm.Query(ctx, n.Chain.Selection)).State)
+			assert.Equal(t, want, maps.Collect(must(stm.Query(ctx, n.Chain.Selection)).State.All()))
 		}
 	})
 }
@@ -127,12 +129,12 @@ func TestOneWrongClockDoesNotHaltTheOthers(t *testing.T) {
 
 func TestBlockWithABadPaymentIsInvalid(t *testing.T) {
 	owner, other := keyOf(0).Public(), keyOf(1).Public()
-	genesis, state := newGenesis(time.Unix(0, 0), owner), State{owner: {Balance: 100}}
+	genesis, state := newGenesis(time.Unix(0, 0), owner), State{}.Set(owner, Account{Balance: 100})
 	apply := func(raws ...[]byte) (State, error) {
 		return newLedger(genesis).Apply(state, chain.Block{Body: must(chain.Marshal(raws))})
 	}
 	toItself := must(Sign(genesis, keyOf(0), Payment{From: owner, To: owner, Amount: 100}))
-	assert.Equal(t, State{owner: {100, 1}}, must(apply(toItself)))
+	assert.Equal(t, map[sign.PublicKey]Account{owner: {100, 1}}, maps.Collect(must(apply(toItself)).All()))
 	for name, raws := range map[string][][]byte{
 		"repeated":           {toItself, toItself},
 		"overdrawn":          {must(Sign(genesis, keyOf(0), Payment{From: owner, To: other, Amount: 101}))},
@@ -144,4 +146,18 @@ func TestBlockWithABadPaymentIsInvalid(t *testing.T) {
 		_, err := apply(raws...)
 		assert.Error(t, err, name)
 	}
+}
+
+func TestAPaymentDoesNotCopyAllAccounts(t *testing.T) {
+	owner := keyOf(0).Public()
+	state := State{}.Set(owner, Account{Balance: 100})
+	for i := range 10_000 {
+		state = state.Set(sign.PublicKey(chain.HashOf(fmt.Append(nil, i))), Account{Balance: 1})
+	}
+	p := Payment{From: owner, To: keyOf(1).Public(), Amount: 1}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	must(ledger{}.Check(state, p))
+	runtime.ReadMemStats(&after)
+	assert.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(100_000), "a copy takes 48 bytes for each account")
 }
