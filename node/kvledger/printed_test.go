@@ -60,7 +60,7 @@ func TestFlagTakesTheFormOfATerminal(t *testing.T) {
 	}{
 		"v: 1,000 is ambiguous":     {flagSigner[int64](), "1,000"},
 		"v: 25,000 is ambiguous":    {flagSigner[*uint64](), "25,000"},
-		`"1,00,000": want a int64`:  {flagSigner[int64](), "1,00,000"},
+		`"1,00,000": want a whole`:  {flagSigner[int64](), "1,00,000"},
 		"has 1 bytes, want 2":       {flagSigner[[2]byte](), "[1]"},
 		`"[1, 256]": want pairs of`: {flagSigner[[2]byte](), "[1, 256]"},
 	} {
