@@ -216,6 +216,7 @@ func (a *admission[S, X]) known(tx *stm.Tx, r *record[X], c *content[S, X]) (loo
 	}
 	if r.stage == Included {
 		_, _ = a.p.late.Put(tx, up.local) // never full, never closed
+		a.p.journal.mark(tx, up.local, true)
 	}
 	a.p.index.put(tx, &up)
 	out.local = up.local

@@ -47,6 +47,7 @@ func (t *syncer[S, X]) commit(ctx context.Context, m *move[S, X], q *pass[S, X],
 			return out, nil
 		}
 		t.record(tx, m, q, &out)
+		t.p.journal.progress.reach(tx, t.reached(m.event.To))
 		if !m.recordsAll(&t.p.cfg.Limits) {
 			t.p.nextGeneration(tx)
 		}
@@ -130,6 +131,9 @@ func (t *syncer[S, X]) record(tx *stm.Tx, m *move[S, X], q *pass[S, X], out *out
 // put sets a record, which stays local if it was.
 func (t *syncer[S, X]) put(tx *stm.Tx, r record[X]) fate[X] {
 	was := t.p.index.replace(tx, &r)
+	if r.local != nil && r.mayHaveRun() != was.mayHaveRun() {
+		t.p.journal.mark(tx, r.local, r.mayHaveRun())
+	}
 	if was != nil && was.stage == Queued {
 		t.p.gaps.Set(tx, t.p.gaps.Get(tx).without(t.p.sequence(was.item)))
 	}

@@ -86,7 +86,7 @@ type Config[S, X any] struct {
 	// Otherwise a transaction that may have run there gets ErrUnsure. It is not used with an Index.
 	BlockAt func(ctx context.Context, n chain.BlockNo) (chain.Block, error)
 
-	Store store.Store // of the journal, below "mempool/", where nobody else may write
+	Store store.Store // of the journal, below "mempool/" and "mempool-progress/", where nobody else may write
 
 	// K blocks deep nothing is rolled back any more: a local transaction leaves the journal. It is at most the length that Selection's fragment
 	// grows to.

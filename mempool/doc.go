@@ -87,15 +87,19 @@
 // In memory, beside the bytes of the transactions and what Parse makes of them: 512 bytes for one that is pending or in the journal, 256 for one in the history.
 //
 // A move holds the transactions of its blocks in memory. If the selection moves by more than its fragment at once, the pool reads the blocks
-// between through Config.BlockAt, up to 16,384 blocks and 64 MiB. The journal stores no heights, so if it has entries, Open reads as far towards
+// between through Config.BlockAt, up to 16,384 blocks and 64 MiB. If the journal has entries, Open reads as far towards
 // the genesis. Where blocks remain unread, the history is forgotten, and all transactions are tried again. The ledger refuses those that are on
-// the chain, so any that is refused then is [Unknown], with [ErrUnsure] and without an event. A pool with an [Index] asks that instead.
+// the chain, so any that is refused then is [Unknown], with [ErrUnsure] and without an event. A refusal stays certain if the pool had read
+// those blocks before it was closed, and they do not hold the transaction. A pool with an [Index] asks that instead.
 //
 // Without Config.Final, entries of the journal stay for K blocks, so a node accepts at most LocalMax local transactions in the time of K blocks.
 //
 // # Stored form
 //
 // Below "mempool/": a number of eight bytes, big endian, in the order of acceptance; the value is the transaction's bytes.
+//
+// While the journal has entries, a pool without an [Index] also stores its tip at "mempool-progress/tip": the slot in eight bytes, big endian,
+// and the hash. An empty value at "mempool-progress/ran/" and an entry's number says that the entry may have run up to that tip.
 //
 // # Costs
 //

@@ -15,7 +15,9 @@ import (
 // blocks that the pool has missed the refusal is in doubt. It stays so until the ledger accepts the
 // transaction or finds it early, which proves that it has not run. With an Index, Status asks that instead.
 func (t *syncer[S, X]) refusedRecord(tx *stm.Tx, id chain.Hash, end *verdict) record[X] {
-	mayHaveRun := t.missed || t.p.index.find(tx, id).doubt() != nil
+	was := t.p.index.find(tx, id)
+	marked := was != nil && was.local != nil && was.local.marked
+	mayHaveRun := t.missed && (marked || !t.vouched) || was.doubt() != nil
 	unsure := mayHaveRun && t.p.cfg.Index == nil && !errors.Is(end.err, ErrEarly)
 	return record[X]{id: id, stage: Refused, unsure: unsure, end: end}
 }

@@ -19,7 +19,7 @@ func isFull(err error) bool { return errors.Is(err, ErrFull) }
 func (t *syncer[S, X]) finish(ctx context.Context, m *move[S, X], done outcome[X]) error {
 	t.placed, t.known = true, m.fragment
 	if m.first {
-		t.partialStart = m.missed || len(m.ids) > t.p.cfg.Limits.HistoryMax
+		t.missedStart, t.partialStart = m.missed, len(m.ids) > t.p.cfg.Limits.HistoryMax
 	}
 	for _, fs := range [][]fate[X]{done.included, done.revived, done.refused, done.entered, done.queued} {
 		for _, f := range fs {
@@ -38,8 +38,11 @@ func (t *syncer[S, X]) finish(ctx context.Context, m *move[S, X], done outcome[X
 	if err := t.reviewQueue(ctx); err != nil {
 		return err // the doubt stays for the next move, which reviews the queue again
 	}
+	if !t.missed {
+		return nil
+	}
 	t.missed = false
-	return nil
+	return t.saveProgress(ctx)
 }
 
 // remember notes what a record waits for.

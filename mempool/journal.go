@@ -19,6 +19,7 @@ type local[X any] struct {
 	item    *item[X]
 	number  uint64      // in the journal
 	durable *gate.Latch // open once it is
+	marked  bool        // Open found a mark for it; see progress
 }
 
 // prefix is that of all keys of the journal.
@@ -32,15 +33,26 @@ type journal[X any] struct {
 	queue  *pipeline.Batcher[change[X]] // without a bound of its own: usage has one
 	usage  *stm.Var[usage]              // no semaphore: nobody waits for it, and Stats shows it
 
+	progress *progress // nil with an Index
+
 	// accepted says when a transaction counts as accepted. A field, so that tests can plant the answer that would be wrong.
 	accepted func(tx *stm.Tx, l *local[X]) bool
 }
 
-// change is one to the journal: an entry, or the end of one.
+// change is one to an entry of the journal.
 type change[X any] struct {
 	local *local[X]
-	end   bool
+	kind  changeKind
 }
+
+type changeKind uint8
+
+const (
+	addEntry changeKind = iota
+	endEntry
+	setMark
+	clearMark
+)
 
 // usage is what the journal holds, ends not yet written included.
 type usage struct {
@@ -107,15 +119,48 @@ func (j *journal[X]) write(tx *stm.Tx, it *item[X]) *local[X] {
 
 // leave ends an entry.
 func (j *journal[X]) leave(tx *stm.Tx, l *local[X]) {
-	_, _ = j.queue.Put(tx, change[X]{l, true}) // never full, never closed
+	_, _ = j.queue.Put(tx, change[X]{l, endEntry}) // never full, never closed
+}
+
+// mark records whether an entry may have run.
+func (j *journal[X]) mark(tx *stm.Tx, l *local[X], mayHaveRun bool) {
+	if j.progress == nil {
+		return
+	}
+	kind := clearMark
+	if mayHaveRun {
+		kind = setMark
+	}
+	_, _ = j.queue.Put(tx, change[X]{l, kind}) // never full, never closed
+}
+
+// portionToWrite is the content of one batch.
+type portionToWrite[X any] struct {
+	changes []change[X]
+	tip     chain.Point // of the progress that holds after these changes; zero if none does
+}
+
+// take waits for changes, or for a tip that the store lacks.
+func (j *journal[X]) take(tx *stm.Tx) (next portionToWrite[X], err error) {
+	if j.progress == nil || j.queue.Len(tx) > 0 {
+		if next.changes, err = j.queue.Take(tx); err != nil || j.progress == nil {
+			return next, err
+		}
+	}
+	// The tip relies on the marks that are still in the queue, and an empty journal needs none.
+	if j.queue.Len(tx) == 0 && j.usage.Get(tx).count > 0 {
+		next.tip = j.progress.tip.Get(tx)
+	}
+	tx.Check(len(next.changes) > 0 || next.tip != j.progress.stored)
+	return next, nil
 }
 
 // run is the journal task. It ends with ctx, or with the first failure of the store.
 func (j *journal[X]) run(ctx context.Context) error {
 	for {
-		changes, err := stm.Atomically(ctx, j.queue.Take)
+		next, err := stm.Atomically(ctx, j.take)
 		if err == nil {
-			err = j.commit(ctx, changes)
+			err = j.commit(ctx, next.changes, next.tip)
 		}
 		if err != nil {
 			return err
@@ -130,16 +175,25 @@ const (
 )
 
 // commit makes changes durable, and then known. Ends need not be durable: at worst an entry is found again, and is old.
-func (j *journal[X]) commit(ctx context.Context, changes []change[X]) error {
+func (j *journal[X]) commit(ctx context.Context, changes []change[X], tip chain.Point) error {
 	batch, level := new(store.Batch), store.Queued
 	for _, c := range changes {
-		if c.end {
-			batch.Delete(j.key(c.local.number))
-		} else {
+		switch c.kind {
+		case addEntry:
 			batch.Put(j.key(c.local.number), c.local.item.raw)
 			level = store.Durable
+		case endEntry:
+			batch.Delete(j.key(c.local.number))
+			if j.progress != nil {
+				batch.Delete(markKey(c.local.number))
+			}
+		case setMark:
+			batch.Put(markKey(c.local.number), nil)
+		case clearMark:
+			batch.Delete(markKey(c.local.number))
 		}
 	}
+	j.progress.store(batch, tip)
 	ticket, err := j.store.Apply(ctx, batch, level)
 	if err == nil {
 		err = ticket.Wait(ctx)
@@ -150,9 +204,10 @@ func (j *journal[X]) commit(ctx context.Context, changes []change[X]) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		u := j.usage.Get(tx)
 		for _, c := range changes {
-			if c.end {
+			switch c.kind {
+			case endEntry:
 				u.count, u.bytes = u.count-1, u.bytes-len(c.local.item.raw)
-			} else {
+			case addEntry:
 				c.local.durable.CountDown(tx)
 			}
 		}

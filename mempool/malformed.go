@@ -9,8 +9,10 @@ import (
 // dropMalformed ends the journal entries that the ledger no longer parses, and records why.
 func (t *syncer[S, X]) dropMalformed(ctx context.Context, entries []loaded[X]) error {
 	tip := t.known.Tip()
-	unsure := t.partialStart && t.p.cfg.Index == nil // an entry may have run under the earlier ledger
 	for _, e := range entries {
+		// An entry may have run under the earlier ledger.
+		mayHaveRun := t.partialStart || t.missedStart && (e.local.marked || !t.vouched)
+		unsure := mayHaveRun && t.p.cfg.Index == nil
 		id := e.local.item.id
 		end := refusedAt(id, tip, &MalformedError{id, e.err})
 		onChain, err := stm.Query(ctx, func(tx *stm.Tx) bool {

@@ -3,6 +3,7 @@ package mempool
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
@@ -248,11 +249,12 @@ func (m *model) settle(all []*known, rollback, missed bool) {
 // restart is a crash: what is not in the journal is gone.
 func (m *model) restart() {
 	m.pending = nil
-	clear(m.unsure)
 	m.horizon = chain.BlockNo(max(int(m.tip().BlockNo)-m.k, 0))
 	if m.bridges && len(m.locals) > 0 {
 		m.horizon = 0
 	}
+	// The chain has stood still, so only the journal's earlier doubts remain, while blocks are unread.
+	maps.DeleteFunc(m.unsure, func(id chain.Hash, _ bool) bool { return m.find(id) == nil || m.horizon == 0 })
 	var all []*known
 	for _, k := range m.locals {
 		if at, on := m.included(k.id()); on && at.BlockNo > m.horizon {
@@ -262,7 +264,7 @@ func (m *model) restart() {
 		k.stage = Pending
 		all = append(all, k)
 	}
-	m.settle(all, true, m.horizon > 0)
+	m.settle(all, true, false)
 }
 
 // same compares the pool with the model.

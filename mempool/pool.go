@@ -62,11 +62,20 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*pool[S, X], *syncer
 	if err != nil {
 		return nil, nil, err
 	}
+	if cfg.Index == nil {
+		if err := p.journal.loadMarks(locals, malformed); err != nil {
+			return nil, nil, err
+		}
+	}
 	t := newSyncer(p)
 	if err := t.resume(ctx, locals); err != nil {
 		return nil, nil, err
 	}
-	return p, t, t.dropMalformed(ctx, malformed)
+	if err := t.dropMalformed(ctx, malformed); err != nil {
+		return nil, nil, err
+	}
+	t.opened = true
+	return p, t, t.saveProgress(ctx)
 }
 
 func (p *pool[S, X]) start(ctx context.Context, s *registry.Scope, t *syncer[S, X]) error {

@@ -166,7 +166,10 @@ func (r *run) compare(plant func(*testPool, *syncer[any, any])) error {
 					return err
 				}
 			}
-			return r.calm(ctx, p)
+			if err := r.calm(ctx, p); err != nil {
+				return err
+			}
+			return r.awaitStoredTip(ctx)
 		})
 		if err != nil {
 			return err
@@ -191,6 +194,22 @@ func (r *run) calm(ctx context.Context, p *testPool) error {
 		tx.Check(r.moved.Get(tx) == r.w.now.Get(tx).fragment.Tip() && p.Stats(tx).Local == len(r.m.locals))
 		return nil
 	})
+}
+
+// awaitStoredTip waits for a write that nobody else waits for. The model does not know which batches a crash loses.
+func (r *run) awaitStoredTip(ctx context.Context) error {
+	ctx, cancel := env.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for len(r.m.locals) > 0 {
+		p, _, err := loadProgress(r.store)
+		if err != nil || p.stored == r.m.tip().Point {
+			return err
+		}
+		if err := env.Sleep(ctx, time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // modelled are the ledgers of the model: it does not know whether all is checked again, or what a block has touched.

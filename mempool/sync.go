@@ -25,7 +25,10 @@ type syncer[S, X any] struct {
 	kept    *shelf[X]
 
 	missed       bool // a move has passed blocks without reading them, and not all transactions are checked again yet
-	partialStart bool // the first move has not recorded every transaction of the chain
+	vouched      bool // the stored progress covers all blocks that were missed
+	partialStart bool // the first move has not recorded every transaction of the blocks that it has read
+	missedStart  bool // the first move has not read every block
+	opened       bool // Open has settled every entry of the journal
 
 	rejected []refusal[X] // by Pool.Reject: to be removed, or to stay aside
 	retry    bool         // the last move failed on an outdated state
@@ -130,7 +133,9 @@ func (t *syncer[S, X]) follow(ctx context.Context, to target[S]) error {
 	if err != nil {
 		return t.unlessMoved(ctx, to, err)
 	}
-	t.missed = t.missed || m.missed
+	if m.missed {
+		t.missed, t.vouched = true, m.vouched
+	}
 	if err := t.p.awaitIndexFor(ctx, m); err != nil {
 		return err
 	}

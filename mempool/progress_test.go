@@ -1,0 +1,195 @@
+package mempool
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// keys returns the store's keys below a prefix.
+func (r *queueRig) keys(prefix string) (keys []string) {
+	for e, err := range r.cfg.Store.(*store.Memory).Reopen().Scan([]byte(prefix), end(prefix)) {
+		require.NoError(r.t, err)
+		keys = append(keys, string(e.Key))
+	}
+	return keys
+}
+
+// The rig's K is 3, and its pool has neither BlockAt nor an Index, as in a program for v0.6.0.
+func TestRestartKeepsRefusalsCertain(t *testing.T) {
+	for added := range 4 {
+		t.Run(fmt.Sprint(added, " blocks while closed"), func(t *testing.T) {
+			withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+				paid, before, meanwhile := nth(0), op{Account: "b"}, op{Account: "c"}
+				r.leap(ctx, 0, 8)
+				r.run(ctx, func() {
+					r.submit(ctx, nil, paid, before)
+					r.forge(ctx, paid, op{Account: "b", Price: 1})
+					r.submit(ctx, nil, meanwhile)
+				})
+				if added > 0 {
+					r.leap(ctx, 0, added, op{Account: "c", Price: 1})
+				}
+				for range 2 {
+					r.run(ctx, func() {
+						r.expect(ctx, before, Refused, errNonce)
+						r.submit(ctx, ErrRefused, before)
+						if added > 0 {
+							r.expect(ctx, meanwhile, Refused, errNonce)
+						}
+						if added < r.cfg.K {
+							r.expect(ctx, paid, Included, nil)
+						} else {
+							r.expectDoubt(ctx, paid)
+						}
+					})
+				}
+			})
+		})
+	}
+}
+
+func TestRestartDoubtsWhatMayHaveRun(t *testing.T) {
+	paid := nth(0)
+	for name, c := range map[string]struct {
+		open, closed func(ctx context.Context, r *queueRig)
+	}{
+		"submitted after its block": {
+			open: func(ctx context.Context, r *queueRig) {
+				r.forge(ctx, paid)
+				r.submit(ctx, nil, paid)
+			},
+			closed: func(ctx context.Context, r *queueRig) { r.leap(ctx, 0, r.cfg.K) },
+		},
+		"in doubt before": {
+			open: func(ctx context.Context, r *queueRig) {
+				r.submit(ctx, nil, paid)
+				r.leap(ctx, 0, 8, paid)
+			},
+			closed: func(context.Context, *queueRig) {},
+		},
+		"the stored tip is rolled back": {
+			open: func(ctx context.Context, r *queueRig) {
+				r.forge(ctx)
+				r.submit(ctx, nil, paid)
+			},
+			closed: func(ctx context.Context, r *queueRig) { r.leap(ctx, 1, r.cfg.K+1, paid) },
+		},
+		"a journal of v0.6.0": {
+			open: func(context.Context, *queueRig) {},
+			closed: func(ctx context.Context, r *queueRig) {
+				r.cfg.Store = r.cfg.Store.(*store.Memory).Reopen()
+				batch := new(store.Batch)
+				batch.Put([]byte("mempool/\x00\x00\x00\x00\x00\x00\x00\x00"), paid.raw())
+				ticket, err := r.cfg.Store.Apply(ctx, batch, store.Durable)
+				require.NoError(r.t, err)
+				require.NoError(r.t, ticket.Wait(ctx))
+				r.leap(ctx, 0, r.cfg.K+1, paid)
+			},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+				r.leap(ctx, 0, 8)
+				r.run(ctx, func() { c.open(ctx, r) })
+				c.closed(ctx, r)
+				for range 2 {
+					r.run(ctx, func() { r.expectDoubt(ctx, paid) })
+				}
+			})
+		})
+	}
+}
+
+func TestRollbackClearsAMark(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.leap(ctx, 0, 8)
+		r.run(ctx, func() {
+			r.submit(ctx, nil, nth(0))
+			r.forge(ctx, nth(0))
+			r.leap(ctx, 1, 2, op{Account: "a"})
+		})
+		r.run(ctx, func() { r.expect(ctx, nth(0), Refused, errNonce) })
+	})
+}
+
+func TestProgressReachesThroughSkippedBlocks(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.cfg.BlockAt = func(ctx context.Context, n chain.BlockNo) (chain.Block, error) {
+			if n <= 8 {
+				return chain.Block{}, errNoBlock
+			}
+			return r.blockAt(ctx, n)
+		}
+		r.leap(ctx, 0, 8)
+		r.run(ctx, func() { r.submit(ctx, nil, nth(0)) })
+		r.leap(ctx, 0, 8, op{Account: "a"})
+		r.run(ctx, func() { r.expect(ctx, nth(0), Refused, errNonce) })
+	})
+}
+
+func TestMalformedEntryThatHasNotRunIsRefused(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.leap(ctx, 0, 8)
+		r.run(ctx, func() {
+			r.submit(ctx, nil, nth(0), nth(1))
+			r.forge(ctx, nth(0))
+		})
+		r.leap(ctx, 0, r.cfg.K)
+		r.cfg.Ledger, r.cfg.DropMalformed = stricter{}, true
+		r.run(ctx, func() {
+			r.expectDoubt(ctx, nth(0))
+			r.expect(ctx, nth(1), Refused, errSignature)
+		})
+	})
+}
+
+func TestProgressIsStoredOnlyWhileItIsNeeded(t *testing.T) {
+	for name, c := range map[string]struct {
+		index Index
+		keys  []string
+	}{
+		"no index": {nil, []string{"mempool-progress/ran/\x00\x00\x00\x00\x00\x00\x00\x00", "mempool-progress/tip"}},
+		"index":    {reachedIndex{fixedIndex{}}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+				r.cfg.Index = c.index
+				r.run(ctx, func() {
+					r.submit(ctx, nil, nth(0))
+					r.forge(ctx, nth(0))
+				})
+				require.Equal(t, c.keys, r.keys("mempool-"))
+				r.run(ctx, func() { r.leap(ctx, 0, r.cfg.K) })
+				require.Empty(t, r.keys("mempool"))
+			})
+		})
+	}
+}
+
+// A crash between two batches must not leave a tip whose marks are missing.
+func TestTipWaitsForAllMarks(t *testing.T) {
+	j := newJournal[op](store.NewMemory(), Limits{})
+	require.NoError(t, j.loadMarks(nil, nil))
+	tip := chain.Point{Slot: 1}
+	query(t.Context(), func(tx *stm.Tx) bool {
+		l := j.write(tx, &item[op]{})
+		j.usage.Set(tx, usage{count: 1})
+		for range batchOpsMax {
+			j.mark(tx, l, true)
+		}
+		j.progress.reach(tx, tip)
+		return true
+	})
+	for _, want := range []chain.Point{{}, tip} {
+		next, err := stm.Atomically(t.Context(), j.take)
+		require.NoError(t, err)
+		require.Equal(t, want, next.tip)
+	}
+}
