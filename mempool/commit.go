@@ -47,7 +47,7 @@ func (t *syncer[S, X]) commit(ctx context.Context, m *move[S, X], q *pass[S, X],
 			return out, nil
 		}
 		t.record(tx, m, q, &out)
-		t.p.journal.progress.reach(tx, t.reached(m.event.To))
+		t.noteProgress(tx, m.fragment)
 		if !m.recordsAll(&t.p.cfg.Limits) {
 			t.p.nextGeneration(tx)
 		}

@@ -98,8 +98,9 @@
 //
 // Below "mempool/": a number of eight bytes, big endian, in the order of acceptance; the value is the transaction's bytes.
 //
-// While the journal has entries, a pool without an [Index] also stores its tip at "mempool-progress/tip": the slot in eight bytes, big endian,
-// and the hash. An empty value at "mempool-progress/ran/" and an entry's number says that the entry may have run up to that tip.
+// While the journal has entries, a pool without an [Index] also stores [chain.Fragment.Points] of its chain at "mempool-progress/points",
+// each as a slot of eight bytes, big endian, and a hash. An empty value at "mempool-progress/ran/" and an entry's number says that the entry
+// may have run on that chain.
 //
 // # Costs
 //

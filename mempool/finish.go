@@ -41,8 +41,12 @@ func (t *syncer[S, X]) finish(ctx context.Context, m *move[S, X], done outcome[X
 	if !t.missed {
 		return nil
 	}
+	// A queued entry that was replaced during the move has escaped both the move and the review.
+	if err := t.learn(ctx); err != nil {
+		return err
+	}
 	t.missed = false
-	return t.saveProgress(ctx)
+	return t.completeProgress(ctx)
 }
 
 // remember notes what a record waits for.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
@@ -30,7 +31,7 @@ const prefix = "mempool/"
 type journal[X any] struct {
 	store  store.Store
 	limits Limits
-	queue  *pipeline.Batcher[change[X]] // without a bound of its own: usage has one
+	queue  *pipeline.Batcher[change[X]] // usage bounds its entries, and an entry gains a mark or loses it at most once per move
 	usage  *stm.Var[usage]              // no semaphore: nobody waits for it, and Stats shows it
 
 	progress *progress // nil with an Index
@@ -137,21 +138,21 @@ func (j *journal[X]) mark(tx *stm.Tx, l *local[X], mayHaveRun bool) {
 // portionToWrite is the content of one batch.
 type portionToWrite[X any] struct {
 	changes []change[X]
-	tip     chain.Point // of the progress that holds after these changes; zero if none does
+	points  []chain.Point // of the progress that holds after these changes, if any does
 }
 
-// take waits for changes, or for a tip that the store lacks.
+// take waits for changes, or for progress that the store lacks.
 func (j *journal[X]) take(tx *stm.Tx) (next portionToWrite[X], err error) {
 	if j.progress == nil || j.queue.Len(tx) > 0 {
 		if next.changes, err = j.queue.Take(tx); err != nil || j.progress == nil {
 			return next, err
 		}
 	}
-	// The tip relies on the marks that are still in the queue, and an empty journal needs none.
+	// The points rely on the marks that are still in the queue, and an empty journal needs none.
 	if j.queue.Len(tx) == 0 && j.usage.Get(tx).count > 0 {
-		next.tip = j.progress.tip.Get(tx)
+		next.points = j.progress.points(tx)
 	}
-	tx.Check(len(next.changes) > 0 || next.tip != j.progress.stored)
+	tx.Check(len(next.changes) > 0 || !slices.Equal(next.points, j.progress.stored))
 	return next, nil
 }
 
@@ -160,7 +161,7 @@ func (j *journal[X]) run(ctx context.Context) error {
 	for {
 		next, err := stm.Atomically(ctx, j.take)
 		if err == nil {
-			err = j.commit(ctx, next.changes, next.tip)
+			err = j.commit(ctx, next.changes, next.points)
 		}
 		if err != nil {
 			return err
@@ -175,7 +176,7 @@ const (
 )
 
 // commit makes changes durable, and then known. Ends need not be durable: at worst an entry is found again, and is old.
-func (j *journal[X]) commit(ctx context.Context, changes []change[X], tip chain.Point) error {
+func (j *journal[X]) commit(ctx context.Context, changes []change[X], points []chain.Point) error {
 	batch, level := new(store.Batch), store.Queued
 	for _, c := range changes {
 		switch c.kind {
@@ -193,7 +194,10 @@ func (j *journal[X]) commit(ctx context.Context, changes []change[X], tip chain.
 			batch.Delete(markKey(c.local.number))
 		}
 	}
-	j.progress.store(batch, tip)
+	// A store may buffer queued batches for hundreds of blocks, and a crash would then put all refusals in doubt.
+	if j.progress.store(batch, points) {
+		level = max(level, store.Written)
+	}
 	ticket, err := j.store.Apply(ctx, batch, level)
 	if err == nil {
 		err = ticket.Wait(ctx)

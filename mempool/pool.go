@@ -63,9 +63,12 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*pool[S, X], *syncer
 		return nil, nil, err
 	}
 	if cfg.Index == nil {
-		if err := p.journal.loadMarks(locals, malformed); err != nil {
-			return nil, nil, err
-		}
+		err = p.journal.loadProgress(locals, malformed)
+	} else {
+		err = p.journal.dropProgress(ctx)
+	}
+	if err != nil {
+		return nil, nil, err
 	}
 	t := newSyncer(p)
 	if err := t.resume(ctx, locals); err != nil {
@@ -75,7 +78,7 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*pool[S, X], *syncer
 		return nil, nil, err
 	}
 	t.opened = true
-	return p, t, t.saveProgress(ctx)
+	return p, t, t.completeProgress(ctx)
 }
 
 func (p *pool[S, X]) start(ctx context.Context, s *registry.Scope, t *syncer[S, X]) error {

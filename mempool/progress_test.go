@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -80,6 +81,18 @@ func TestRestartDoubtsWhatMayHaveRun(t *testing.T) {
 				r.submit(ctx, nil, paid)
 			},
 			closed: func(ctx context.Context, r *queueRig) { r.leap(ctx, 1, r.cfg.K+1, paid) },
+		},
+		"journaled beside an index": {
+			open: func(ctx context.Context, r *queueRig) {
+				r.submit(ctx, nil, op{Account: "b"})
+				r.forge(ctx, paid)
+			},
+			closed: func(ctx context.Context, r *queueRig) {
+				r.cfg.Index = reachedIndex{fixedIndex{}}
+				r.run(ctx, func() { r.submit(ctx, nil, paid) })
+				r.cfg.Index = nil
+				r.leap(ctx, 0, r.cfg.K)
+			},
 		},
 		"a journal of v0.6.0": {
 			open: func(context.Context, *queueRig) {},
@@ -155,7 +168,7 @@ func TestProgressIsStoredOnlyWhileItIsNeeded(t *testing.T) {
 		index Index
 		keys  []string
 	}{
-		"no index": {nil, []string{"mempool-progress/ran/\x00\x00\x00\x00\x00\x00\x00\x00", "mempool-progress/tip"}},
+		"no index": {nil, []string{"mempool-progress/points", "mempool-progress/ran/\x00\x00\x00\x00\x00\x00\x00\x00"}},
 		"index":    {reachedIndex{fixedIndex{}}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -173,23 +186,96 @@ func TestProgressIsStoredOnlyWhileItIsNeeded(t *testing.T) {
 	}
 }
 
-// A crash between two batches must not leave a tip whose marks are missing.
-func TestTipWaitsForAllMarks(t *testing.T) {
+func TestRestartOnAnotherTipKeepsRefusalsCertain(t *testing.T) {
+	for name, c := range map[string]struct{ back, added int }{"lost": {2, 0}, "equal fork": {1, 1}, "longer fork": {1, 3}} {
+		t.Run(name, func(t *testing.T) {
+			withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+				r.leap(ctx, 0, 8)
+				r.run(ctx, func() {
+					r.submit(ctx, nil, nth(0))
+					r.leap(ctx, 0, 3, op{Account: "a"})
+				})
+				r.leap(ctx, c.back, c.added)
+				r.run(ctx, func() { r.expect(ctx, nth(0), Refused, errNonce) })
+			})
+		})
+	}
+}
+
+// buffering loses all batches that were only queued.
+type buffering struct{ store.Store }
+
+func (s buffering) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
+	if d < store.Written {
+		return store.DoneTicket(nil), nil
+	}
+	return s.Store.Apply(ctx, b, d)
+}
+
+func TestProgressSurvivesACrash(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		cfg := r.cfg
+		cfg.Store = buffering{cfg.Store}
+		require.NoError(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) (err error) {
+			if r.pool, err = Open(ctx, s, cfg); err != nil {
+				return err
+			}
+			r.submit(ctx, nil, nth(0))
+			for range 8 {
+				r.forge(ctx)
+			}
+			r.forge(ctx, op{Account: "a"})
+			return nil
+		}))
+		r.run(ctx, func() { r.expect(ctx, nth(0), Refused, errNonce) })
+	})
+}
+
+func TestEntryReplacedDuringALongMoveIsInDoubt(t *testing.T) {
+	paid, dearer := nth(1), op{Account: "a", Nonce: 1, Price: 99}
+	for seed := range uint64(100) {
+		withQueue(t, seed, Limits{}, func(ctx context.Context, r *queueRig) {
+			r.leap(ctx, 0, 8)
+			r.run(ctx, func() {
+				r.submit(ctx, nil, paid)
+				before := r.now.Load(ctx)
+				require.NoError(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+					s.Go("replace", func(ctx context.Context) error {
+						err := stm.Do(ctx, func(tx *stm.Tx) error {
+							tx.Check(r.now.Get(tx) != before)
+							return nil
+						})
+						_, _ = r.pool.Submit(ctx, dearer.raw()) // it is refused if the pool has moved already
+						return err
+					})
+					r.leap(ctx, 0, 8, nth(0), paid)
+					return nil
+				}))
+				r.expectDoubt(ctx, paid)
+			})
+			r.run(ctx, func() { // the entry may have left the journal
+				require.Equal(t, Unknown, query(ctx, func(tx *stm.Tx) Status { return r.pool.Status(tx, paid.id()) }).Stage)
+			})
+		})
+	}
+}
+
+// A crash between two batches must not leave points whose marks are missing.
+func TestProgressWaitsForAllMarks(t *testing.T) {
 	j := newJournal[op](store.NewMemory(), Limits{})
-	require.NoError(t, j.loadMarks(nil, nil))
-	tip := chain.Point{Slot: 1}
+	require.NoError(t, j.loadProgress(nil, nil))
 	query(t.Context(), func(tx *stm.Tx) bool {
 		l := j.write(tx, &item[op]{})
 		j.usage.Set(tx, usage{count: 1})
 		for range batchOpsMax {
 			j.mark(tx, l, true)
 		}
-		j.progress.reach(tx, tip)
+		j.progress.checked.Set(tx, chain.NewFragment(genesis))
 		return true
 	})
-	for _, want := range []chain.Point{{}, tip} {
+	for _, want := range [][]chain.Point{nil, {genesis.Point}} {
 		next, err := stm.Atomically(t.Context(), j.take)
 		require.NoError(t, err)
-		require.Equal(t, want, next.tip)
+		require.Equal(t, want, next.points)
 	}
 }

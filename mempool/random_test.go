@@ -201,8 +201,8 @@ func (r *run) awaitStoredTip(ctx context.Context) error {
 	ctx, cancel := env.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for len(r.m.locals) > 0 {
-		p, _, err := loadProgress(r.store)
-		if err != nil || p.stored == r.m.tip().Point {
+		points, err := loadPoints(r.store)
+		if err != nil || len(points) > 0 && points[0] == r.m.tip().Point {
 			return err
 		}
 		if err := env.Sleep(ctx, time.Millisecond); err != nil {

@@ -30,7 +30,7 @@ func (t *syncer[S, X]) bridge(ctx context.Context, m *move[S, X]) (shared chain.
 	shared, met := t.knownBlock(number, hash)
 	m.blind = !met
 	m.missed = !met && number > 0 // the genesis holds no transactions
-	m.vouched = m.first && t.p.journal.progress.passedBy(m.fragment, blocks)
+	m.vouched = m.first && t.p.journal.progress.covers(m.fragment, blocks)
 	return shared
 }
 

@@ -203,6 +203,9 @@ func (t *syncer[S, X]) learn(ctx context.Context) error {
 		for _, l := range prop.Rest(tx, t.p.late, t.p.late.Len(tx)) {
 			if r := t.p.index.find(tx, l.item.id); r != nil && r.local == l && r.item == nil {
 				found = append(found, &kept[X]{l, r.at(), r.stage == Refused})
+				if t.missed && r.stage == Refused { // it was replaced, but may have run all the same
+					t.put(tx, t.refusedRecord(tx, r.id, r.end))
+				}
 			}
 		}
 		return nil
