@@ -61,6 +61,9 @@ type usage struct {
 	next         uint64 // number
 }
 
+// leavesUnmarked reports whether the change leaves an entry without a mark, which the stored points may not justify.
+func (c change[X]) leavesUnmarked() bool { return c.kind == addEntry || c.kind == clearMark }
+
 func newJournal[X any](s store.Store, l Limits) *journal[X] {
 	j := &journal[X]{
 		store: s, limits: l,
@@ -148,9 +151,12 @@ func (j *journal[X]) take(tx *stm.Tx) (next portionToWrite[X], err error) {
 			return next, err
 		}
 	}
-	// The points rely on the marks that are still in the queue, and an empty journal needs none.
-	if j.queue.Len(tx) == 0 && j.usage.Get(tx).count > 0 {
+	switch {
+	case j.usage.Get(tx).count == 0: // an empty journal needs no points
+	case j.queue.Len(tx) == 0: // new points rely on all marks
 		next.points = j.progress.points(tx)
+	case !slices.ContainsFunc(next.changes, change[X].leavesUnmarked):
+		next.points = j.progress.stored
 	}
 	tx.Check(len(next.changes) > 0 || !slices.Equal(next.points, j.progress.stored))
 	return next, nil
@@ -183,6 +189,9 @@ func (j *journal[X]) commit(ctx context.Context, changes []change[X], points []c
 		case addEntry:
 			batch.Put(j.key(c.local.number), c.local.item.raw)
 			level = store.Durable
+			if j.progress != nil { // a pool with an Index may have left the mark of an earlier entry with this number
+				batch.Delete(markKey(c.local.number))
+			}
 		case endEntry:
 			batch.Delete(j.key(c.local.number))
 			if j.progress != nil {

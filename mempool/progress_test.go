@@ -260,22 +260,43 @@ func TestEntryReplacedDuringALongMoveIsInDoubt(t *testing.T) {
 	}
 }
 
+func TestNewEntryInheritsNoMark(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.leap(ctx, 0, 8)
+		r.run(ctx, func() {
+			r.submit(ctx, nil, op{Account: "b"})
+			r.forge(ctx, op{Account: "b"})
+		})
+		r.cfg.Index = reachedIndex{fixedIndex{}}
+		r.run(ctx, func() { r.leap(ctx, 0, r.cfg.K) })
+		r.cfg.Index = nil
+		r.run(ctx, func() {
+			r.submit(ctx, nil, nth(0))
+			r.forge(ctx, op{Account: "a"})
+		})
+		r.run(ctx, func() { r.expect(ctx, nth(0), Refused, errNonce) })
+	})
+}
+
 // A crash between two batches must not leave points whose marks are missing.
 func TestProgressWaitsForAllMarks(t *testing.T) {
-	j := newJournal[op](store.NewMemory(), Limits{})
-	require.NoError(t, j.loadProgress(nil, nil))
-	query(t.Context(), func(tx *stm.Tx) bool {
-		l := j.write(tx, &item[op]{})
-		j.usage.Set(tx, usage{count: 1})
-		for range batchOpsMax {
-			j.mark(tx, l, true)
+	old := []chain.Point{{Slot: 7}}
+	for kind, first := range map[changeKind][]chain.Point{addEntry: nil, clearMark: nil, setMark: old, endEntry: old} {
+		j := newJournal[op](store.NewMemory(), Limits{})
+		require.NoError(t, j.loadProgress(nil, nil))
+		j.progress.stored = old
+		query(t.Context(), func(tx *stm.Tx) bool {
+			j.usage.Set(tx, usage{count: batchOpsMax + 1})
+			for range batchOpsMax + 1 {
+				_, _ = j.queue.Put(tx, change[op]{&local[op]{item: &item[op]{}}, kind})
+			}
+			j.progress.checked.Set(tx, chain.NewFragment(genesis))
+			return true
+		})
+		for _, want := range [][]chain.Point{first, {genesis.Point}} {
+			next, err := stm.Atomically(t.Context(), j.take)
+			require.NoError(t, err)
+			require.Equal(t, want, next.points, "change of kind %d", kind)
 		}
-		j.progress.checked.Set(tx, chain.NewFragment(genesis))
-		return true
-	})
-	for _, want := range [][]chain.Point{nil, {genesis.Point}} {
-		next, err := stm.Atomically(t.Context(), j.take)
-		require.NoError(t, err)
-		require.Equal(t, want, next.points)
 	}
 }
