@@ -74,11 +74,7 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*pool[S, X], *syncer
 	if err := t.resume(ctx, locals); err != nil {
 		return nil, nil, err
 	}
-	if err := t.dropMalformed(ctx, malformed); err != nil {
-		return nil, nil, err
-	}
-	t.opened = true
-	return p, t, t.completeProgress(ctx)
+	return p, t, t.dropMalformed(ctx, malformed)
 }
 
 func (p *pool[S, X]) start(ctx context.Context, s *registry.Scope, t *syncer[S, X]) error {

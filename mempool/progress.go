@@ -133,10 +133,10 @@ func (p *progress) covers(f chain.Fragment, before []readBlock) bool {
 	})
 }
 
-// noteProgress says that the pool stands on a chain. Some marks may be missing until Open has dropped the
-// malformed entries, and until the queue is reviewed after missed blocks, so no chain counts before that.
+// noteProgress says that the pool stands on a chain. After missed blocks, queued entries lack their marks
+// until the queue is reviewed, so no chain counts before that.
 func (t *syncer[S, X]) noteProgress(tx *stm.Tx, f chain.Fragment) {
-	if !t.opened || t.missed {
+	if t.missed {
 		f = chain.Fragment{}
 	}
 	if p := t.p.journal.progress; p != nil {

@@ -260,6 +260,28 @@ func TestEntryReplacedDuringALongMoveIsInDoubt(t *testing.T) {
 	}
 }
 
+// A crash before the review must not find points that vouch for a queued entry which has run.
+func TestProgressWaitsForTheReviewOfTheQueue(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		var crashed *store.Memory
+		r.cfg.Tracer = func(ctx context.Context, e Event) {
+			if e.Move.To.BlockNo == 8 && crashed == nil { // the move is traced just before the review
+				r.pause(ctx)
+				crashed = r.cfg.Store.(*store.Memory).Reopen()
+			}
+		}
+		r.run(ctx, func() {
+			r.submit(ctx, nil, nth(1))
+			r.leap(ctx, 0, 8, nth(0), nth(1))
+			r.pause(ctx)
+			r.pause(ctx)
+		})
+		require.Len(t, r.keys(progressPointsKey), 1, "the review completes the progress")
+		r.cfg.Store = crashed
+		r.run(ctx, func() { r.expectDoubt(ctx, nth(1)) })
+	})
+}
+
 func TestNewEntryInheritsNoMark(t *testing.T) {
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
 		r.leap(ctx, 0, 8)

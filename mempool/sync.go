@@ -28,7 +28,6 @@ type syncer[S, X any] struct {
 	vouched      bool // the stored progress covers all blocks that were missed
 	partialStart bool // the first move has not recorded every transaction of the blocks that it has read
 	missedStart  bool // the first move has not read every block
-	opened       bool // Open has settled every entry of the journal
 
 	rejected []refusal[X] // by Pool.Reject: to be removed, or to stay aside
 	retry    bool         // the last move failed on an outdated state
