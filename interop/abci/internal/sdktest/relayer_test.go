@@ -18,6 +18,7 @@ func startComet(t *testing.T, chainID string) *machine {
 	all, flags := newMachines(t, 1)
 	run(t, program("synod-abci"), append([]string{"init", "--validators", "1", "--chain-id", chainID}, flags...)...)
 	m := all[0]
+	m.isComet = true
 	m.edit("config.toml", map[string]string{"\ntimeout_commit = ": `"300ms"`, "\npprof_laddr = ": `""`, "\npex = ": "false"})
 	m.app = spawn(t, nil, program("sdkapp"), "start", "--home", m.home)
 	m.awaitBlocks(1)
