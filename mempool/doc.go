@@ -90,7 +90,7 @@
 // between through Config.BlockAt, up to 16,384 blocks and 64 MiB. If the journal has entries, Open reads as far towards
 // the genesis. Where blocks remain unread, the history is forgotten, and all transactions are tried again. The ledger refuses those that are on
 // the chain, so any that is refused then is [Unknown], with [ErrUnsure] and without an event. A refusal stays certain if the pool had read
-// those blocks before it was closed, and they do not hold the transaction. A stop while the journal has a backlog of submissions can
+// those blocks before it was closed, and they do not hold the transaction. A stop while the journal has a backlog of writes can
 // lose that knowledge. A pool with an [Index] asks that instead.
 //
 // Without Config.Final, entries of the journal stay for K blocks, so a node accepts at most LocalMax local transactions in the time of K blocks.

@@ -64,6 +64,14 @@ type usage struct {
 // leavesUnmarked reports whether the change leaves an entry without a mark, which the stored points may not justify.
 func (c change[X]) leavesUnmarked() bool { return c.kind == addEntry || c.kind == clearMark }
 
+// valueBytes is what the change writes besides its keys.
+func (c change[X]) valueBytes() int {
+	if c.kind != addEntry {
+		return 0
+	}
+	return len(c.local.item.raw)
+}
+
 func newJournal[X any](s store.Store, l Limits) *journal[X] {
 	j := &journal[X]{
 		store: s, limits: l,
@@ -72,7 +80,7 @@ func newJournal[X any](s store.Store, l Limits) *journal[X] {
 	}
 	j.queue = pipeline.NewBatcher(pipeline.BatchConfig[change[X]]{
 		Size: batchOpsMax, WeightMax: batchBytesMax, Capacity: math.MaxInt,
-		Weigh: func(c change[X]) int { return len(c.local.item.raw) },
+		Weigh: change[X].valueBytes,
 	}).Label("mempool.journal.queue")
 	return j
 }

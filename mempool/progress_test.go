@@ -322,3 +322,20 @@ func TestProgressWaitsForAllMarks(t *testing.T) {
 		}
 	}
 }
+
+// Only a new entry writes the transaction's bytes. Splitting other changes by them would delete the points in between.
+func TestOnlyNewEntriesFillABatchByBytes(t *testing.T) {
+	large := &local[op]{item: &item[op]{raw: make([]byte, batchBytesMax)}}
+	for kind, want := range map[changeKind]int{addEntry: 1, clearMark: 3, setMark: 3, endEntry: 3} {
+		j := newJournal[op](store.NewMemory(), Limits{})
+		query(t.Context(), func(tx *stm.Tx) bool {
+			for range 3 {
+				_, _ = j.queue.Put(tx, change[op]{large, kind})
+			}
+			return true
+		})
+		next, err := stm.Atomically(t.Context(), j.take)
+		require.NoError(t, err)
+		require.Equal(t, want, len(next.changes), "change of kind %d", kind)
+	}
+}
