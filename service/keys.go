@@ -16,6 +16,7 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/internal/hardlink"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/store/pebble"
 )
@@ -107,7 +108,7 @@ func createFile(dir, name string, content []byte) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err := os.Link(f.Name(), filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := hardlink.Create(f.Name(), filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	if runtime.GOOS == "windows" { // it cannot sync a directory
