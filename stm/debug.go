@@ -2,7 +2,7 @@ package stm
 
 import (
 	"fmt"
-	"path/filepath"
+	"path"
 	"reflect"
 	"runtime"
 	"slices"
@@ -277,8 +277,9 @@ func (t trail) String() string {
 	}
 }
 
+// The runtime separates the parts of a file's name with slashes on every system.
 func fileAndLine(f runtime.Frame) string {
-	return fmt.Sprint(filepath.Join(filepath.Base(filepath.Dir(f.File)), filepath.Base(f.File)), ":", f.Line)
+	return fmt.Sprint(path.Join(path.Base(path.Dir(f.File)), path.Base(f.File)), ":", f.Line)
 }
 
 // isContainer reports whether f is in a package that keeps the values of its callers in Vars.
