@@ -65,7 +65,7 @@
 //
 // Nothing bounds the number of tasks of a scope: the caller does, with a gate. There is no list of all scopes in the
 // process, because a goroutine that a global can reach is never found leaking by the runtime's profile
-// (GOEXPERIMENT=goroutineleakprofile). For the same reason a scope does not lead to what its tasks hold: who keeps
+// ("goroutineleak" in runtime/pprof). For the same reason a scope does not lead to what its tasks hold: who keeps
 // one, to picture it, reaches their names and contexts alone.
 //
 // # Testing

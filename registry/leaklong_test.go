@@ -1,4 +1,4 @@
-//go:build !goexperiment.goroutineleakprofile
+//go:build !goexperiment.goroutineleakprofile && !go1.27
 
 package registry_test
 
@@ -12,7 +12,7 @@ import (
 	"github.com/synodkit/synod/internal/long"
 )
 
-// The runtime's leak profile needs a standard library that is built for it, which takes a while.
+// Under Go 1.26, the runtime's leak profile needs a standard library that is built for it, which takes a while.
 func TestLeakProfile(t *testing.T) {
 	if !long.On() {
 		t.Skip("the long form builds the standard library anew")

@@ -35,11 +35,11 @@ func TestBadChunksChangeNothing(t *testing.T) {
 	chunks, before := chunksOf(t, source), dump(t, db.store)
 	whole := slices.Concat(chunks...)
 	for want, stream := range map[string][]byte{
-		"1: it is missing": chunks[0],
-		"unexpected EOF":   whole[:len(whole)-1],
-		"already complete": slices.Concat(whole, chunks[0]),
-		"it hashes to":     slices.Concat(whole[:len(whole)-1], []byte("b")),
-		"limit is":         {0xff, 0xff, 0xff, 0xff},
+		"1: it is missing":          chunks[0],
+		io.ErrUnexpectedEOF.Error(): whole[:len(whole)-1],
+		"already complete":          slices.Concat(whole, chunks[0]),
+		"it hashes to":              slices.Concat(whole[:len(whole)-1], []byte("b")),
+		"limit is":                  {0xff, 0xff, 0xff, 0xff},
 	} {
 		_, err := db.Import(ctx, bytes.NewReader(stream), source.Root(), tipAt(7))
 		require.ErrorIs(t, err, ErrChunk)

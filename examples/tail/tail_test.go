@@ -123,7 +123,9 @@ func TestWrongProgramsDoNotCompile(t *testing.T) {
 		}
 		n++
 		require.Len(t, said, 1, "line %d: %s\n%s", i+1, line, out)
-		require.Contains(t, said[0][1], want[1])
+		for name := range strings.FieldsSeq(want[1]) { // the rest of the text changes between releases of Go
+			require.Regexp(t, `\b`+name+`\b`, said[0][1], "line %d", i+1)
+		}
 	}
 	require.GreaterOrEqual(t, n, 10)
 }

@@ -2,6 +2,7 @@ package pipeline_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -18,14 +19,15 @@ func Example() {
 	lines := pipeline.Values(slices.Values([]string{"1", "2", "3", "four", "5"}))
 	numbers := pipeline.Map(lines, pipeline.PoolConfig{}, func(_ context.Context, s string) (int, error) { return strconv.Atoi(s) })
 	pairs := pipeline.Batch(numbers, pipeline.BatchConfig[int]{Size: 2, Delay: time.Hour})
-	fmt.Println(pairs(context.Background(), func(pair []int) error {
+	err := pairs(context.Background(), func(pair []int) error {
 		fmt.Println(pair)
 		return nil
-	}))
+	})
+	fmt.Println(errors.Is(err, strconv.ErrSyntax))
 	// Output:
 	// [1 2]
 	// [3]
-	// strconv.Atoi: parsing "four": invalid syntax
+	// true
 }
 
 func ExamplePool() {

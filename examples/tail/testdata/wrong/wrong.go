@@ -1,4 +1,5 @@
 // Package wrong holds programs that do not compile: each takes one step that the protocol does not have.
+// The comment on that line lists the names that the compiler's error must contain.
 package wrong
 
 import (
@@ -20,27 +21,27 @@ func right(ctx context.Context, c p2p.Conn) error {
 }
 
 func receivesWithAgency(idle tail.InitiatorIdle) {
-	_, _ = idle.Recv() // error: idle.Recv undefined
+	_, _ = idle.Recv() // error: InitiatorIdle Recv
 }
 
 func sendsWithoutAgency(busy tail.InitiatorBusy) {
-	_, _ = busy.More(&tail.MsgMore{Max: 1}) // error: busy.More undefined
+	_, _ = busy.More(&tail.MsgMore{Max: 1}) // error: InitiatorBusy More
 }
 
 func sendsTheOthersMessage(idle tail.InitiatorIdle) {
-	_, _ = idle.Lines(&tail.MsgLines{}) // error: idle.Lines undefined
+	_, _ = idle.Lines(&tail.MsgLines{}) // error: InitiatorIdle Lines
 }
 
 func sendsInTheWrongState(waiting tail.ResponderWaiting) {
-	_, _ = waiting.Wait() // error: waiting.Wait undefined
+	_, _ = waiting.Wait() // error: ResponderWaiting Wait
 }
 
 func sendsAnotherMessage(idle tail.InitiatorIdle) {
-	_, _ = idle.More(&tail.MsgLines{}) // error: cannot use &tail.MsgLines{}
+	_, _ = idle.More(&tail.MsgLines{}) // error: MsgLines MsgMore
 }
 
 func takesTheWrongNextState(busy tail.ResponderBusy, idle tail.ResponderIdle) {
-	idle, _ = busy.Wait() // error: cannot use busy.Wait()
+	idle, _ = busy.Wait() // error: ResponderWaiting ResponderIdle
 	_ = idle
 }
 
@@ -48,38 +49,38 @@ func expectsWhatCannotCome(busy tail.InitiatorBusy) {
 	m, _ := busy.Recv()
 	switch m.(type) {
 	case *tail.InitiatorBusyLines:
-	case *tail.ResponderIdleBye: // error: impossible type switch case
+	case *tail.ResponderIdleBye: // error: ResponderIdleBye
 	}
 }
 
 func forgetsThatItMayWait(busy tail.InitiatorBusy) {
 	m, _ := busy.Recv()
-	_ = m.Lines // error: m.Lines undefined
+	_ = m.Lines // error: InitiatorBusyMsg Lines
 }
 
 func goesOnAfterTheEnd(m *tail.ResponderIdleBye) {
-	_ = m.Next // error: m.Next undefined
+	_ = m.Next // error: ResponderIdleBye Next
 }
 
 func mixesTheRoles(idle tail.ResponderIdle) {
-	initiator(idle) // error: cannot use idle
+	initiator(idle) // error: ResponderIdle InitiatorIdle
 }
 
 func initiator(tail.InitiatorIdle) {}
 
 func makesUpAState(s *p2p.Session) {
-	_ = tail.InitiatorIdle{turn: s.Turn()} // error: unexported field turn
+	_ = tail.InitiatorIdle{turn: s.Turn()} // error: InitiatorIdle turn
 }
 
 func sendsAnotherMessageAhead(pipe chainsync.InitiatorIdlePipeline) {
-	_ = pipe.Done() // error: pipe.Done undefined
+	_ = pipe.Done() // error: InitiatorIdlePipeline Done
 }
 
 func sendsAheadWithoutAPipeline(busy chainsync.InitiatorCanAwait) {
-	_, _ = busy.RequestNext() // error: busy.RequestNext undefined
+	_, _ = busy.RequestNext() // error: InitiatorCanAwait RequestNext
 }
 
 func sendsAfterBye(idle tail.InitiatorIdle) {
-	again, _ := idle.Bye() // error: assignment mismatch
+	again, _ := idle.Bye() // error: Bye
 	_ = again
 }

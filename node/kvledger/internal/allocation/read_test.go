@@ -155,8 +155,8 @@ func TestMistakesHaveTheirPlace(t *testing.T) {
 		"$a,1.":                            "not a whole number",
 		"$a,1\n" + key{}.String() + ",2":   "not all of them 0",
 		`{"$a": [1]}`:                      "want a string or a number",
-		"{\"$a\": 1}\n{\"$b\": 1}":         "line 2, column 1: invalid character",
-		`{"$a": 1`:                         "unexpected end",
+		"{\"$a\": 1}\n{\"$b\": 1}":         "line 2, column 1: ",
+		`{"$a": 1`:                         "line 1, column 70: ",
 	} {
 		_, _, err := read(expand(text))
 		assert.ErrorContains(t, err, string(expand(want)), text)
