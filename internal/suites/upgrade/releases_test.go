@@ -58,6 +58,8 @@ type release struct {
 	staking                         bool
 	batches                         bool // nodes serve POST /txs
 	blocks                          bool // nodes serve GET /block/{height}
+	quiet                           bool // init takes --empty-interval
+	savesDeployments                bool // a backup holds the network's Compose or Kubernetes file
 	nodeFlags                       string
 	routes                          string // that answer in JSON and need no hash or address
 }
@@ -154,6 +156,27 @@ var releases = map[string]release{
 		staking:          true,
 		batches:          true,
 		blocks:           true,
+		nodeFlags:        "--snapshot-every 5 --join=false",
+		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers /ledger /block/latest",
+	},
+	"a97db00b": {
+		protocols: `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
+			zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`,
+		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
+		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
+		serviceShapes:    "raft modsmart jolteon mysticeti",
+		serviceStates:    "retained disk",
+		serviceFormat:    3,
+		optionalRules:    "mysticeti bullshark",
+		appVersion:       1,
+		sparse:           true,
+		rules:            2,
+		versionedRules:   "gasper grandpa tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
+		staking:          true,
+		batches:          true,
+		blocks:           true,
+		quiet:            true,
+		savesDeployments: true,
 		nodeFlags:        "--snapshot-every 5 --join=false",
 		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers /ledger /block/latest",
 	},
