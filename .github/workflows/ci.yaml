@@ -1,4 +1,5 @@
-# All checks but govulncheck are in .ci/run, so that they also run on a developer's machine.
+# All checks but govulncheck and the other platforms' runs are in .ci/run, so that they also run on a
+# developer's machine.
 # Each change gets the gate. The nightly run, and one that is started by hand, get the full form.
 name: CI
 
@@ -49,6 +50,26 @@ jobs:
         if: github.event_name != 'push' && github.event_name != 'pull_request'
         run: bash .ci/run full
       - run: docker build --build-arg MAIN=./cmd/synod .
+
+  # The README's two commands, as a newcomer runs them. This job has not run yet.
+  readme:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
+        go: ["1.26", "1.27"]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ matrix.go }}
+          check-latest: true
+      - run: go run ./cmd/synod up --until-block 2
+      - run: go test ./...
 
   # This job is not in .ci/run, because its result changes with Go's vulnerability database, which it
   # downloads. It covers the main module. It has not run yet, on GitHub or elsewhere.
