@@ -31,6 +31,8 @@
 //   - Once the Err method of a task's context reports a cancellation, all tasks that share it are cancelled. So a task
 //     that fails because a sibling has shut down can tell by checking its own context. Done alone does not promise that.
 //   - If ctx ended from outside and somebody said so, and there is nothing else to report, Run returns that error.
+//   - The result matches context.Canceled only if every failure in it does, so that none passes for a clean stop.
+//     Only a *[StuckError] can be joined with the bare cancellation.
 //   - A panic of a task never ends the process: Run returns it as a *[PanicError] with value and stack.
 //   - A panic of the body goes on in the caller of Run, with its own value, once the scope is closed; so does Goexit.
 //     Other failures are then in the events alone, because there is nobody to return them to.

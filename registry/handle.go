@@ -2,8 +2,8 @@ package registry
 
 import (
 	"context"
-	"errors"
 
+	"github.com/synodkit/synod/internal/failure"
 	"github.com/synodkit/synod/internal/seam"
 )
 
@@ -93,7 +93,7 @@ func (s *Scope) hold(h *holding) error {
 	e.ended = closed != nil // was never in the stack
 	s.unlock(false)
 	if closed != nil {
-		return errors.Join(closed, h.release(s.shielded(), h.acquired))
+		return failure.Join(closed, h.release(s.shielded(), h.acquired))
 	}
 	s.emit(eventAcquired, h.name, nil, 0)
 	return nil

@@ -132,3 +132,16 @@ func BenchmarkGraph(b *testing.B) {
 		}
 	}
 }
+
+func TestCancellationHidesNoFailedValue(t *testing.T) {
+	errDisk := errors.New("disk full")
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	err := dataflow.Run(ctx, func(ctx context.Context, g *dataflow.Graph) error {
+		_, _ = dataflow.New(g, "write", after(0, errDisk)).Wait(ctx)
+		cancel()
+		return ctx.Err()
+	})
+	require.ErrorIs(t, err, errDisk)
+	require.NotErrorIs(t, err, context.Canceled)
+}

@@ -261,3 +261,21 @@ func TestFirstNOfMany(t *testing.T) {
 		return nil
 	}))
 }
+
+// The scope of the tasks ends while the caller goes on, so the tasks' cancellations count as results.
+func TestCancelledTaskHidesNoFailureOfFirstN(t *testing.T) {
+	for _, first := range []error{errBoom, context.Canceled} {
+		bothWorlds(t, func(caller context.Context) error {
+			return registry.Run(caller, func(_ context.Context, s *registry.Scope) error {
+				_, err := event.FirstN(caller, s.Go, 1, func(context.Context) (int, error) {
+					s.Stop()
+					return 0, first
+				}, sleeps)
+				require.ErrorIs(t, err, first)
+				require.ErrorIs(t, err, registry.ErrStopped)
+				require.Equal(t, first == context.Canceled, errors.Is(err, context.Canceled), "%v", err)
+				return nil
+			})
+		})
+	}
+}

@@ -66,3 +66,17 @@ func TestEveryStageKeepsTheCause(t *testing.T) {
 		return nil
 	}, simtest.Runs(50))
 }
+
+func TestCancellationHidesNoPanic(t *testing.T) {
+	simtest.Check(t, func(ctx context.Context) error {
+		ctx, cancel := env.WithCancelCause(ctx)
+		err := pipeline.Map(count(1), pipeline.PoolConfig{}, func(ctx context.Context, _ int) (int, error) {
+			cancel(nil)
+			_ = env.Sleep(env.WithoutCancel(ctx), time.Second) // the consumer sees the cancellation first
+			panic("bug")
+		})(ctx, func(int) error { return nil })
+		assert.ErrorAs(t, err, new(*registry.PanicError))
+		assert.NotErrorIs(t, err, context.Canceled)
+		return nil
+	}, simtest.Runs(50))
+}

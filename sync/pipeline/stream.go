@@ -7,6 +7,7 @@ import (
 	"iter"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/failure"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/prop"
@@ -82,7 +83,7 @@ func connect[I, O any](ctx context.Context, in Stream[I], sink prop.Sink[I], out
 	})
 	for _, cause := range []error{workers, upstream} {
 		if _, panicked := errors.AsType[*registry.PanicError](cause); panicked && downstream != nil && !errors.Is(downstream, cause) {
-			downstream = errors.Join(downstream, cause) // a panic is reported even if it comes later in the order
+			downstream = failure.Join(downstream, cause) // a panic is reported even if it comes later in the order
 		}
 	}
 	return withCause(ctx, cmp.Or(err, downstream, upstream))
