@@ -1,24 +1,25 @@
 package cell
 
-// fifo is an immutable queue: a list to take from, and one to put to, which is turned around when the first is empty.
-type fifo[K any] struct{ front, back *link[K] }
+import "hash/maphash"
 
-type link[K any] struct {
-	key  K
-	next *link[K]
+// fifo is an immutable queue of keys, stored by the numbers of their arrival. Every operation is
+// cheap by itself. An amortized queue would not do: a transaction that waits after a pop undoes
+// the expensive step, and repeats it at each attempt.
+type fifo[K any] struct {
+	keys       *trie[uint64, K]
+	head, tail uint64 // the numbers of the next pop and of the next push
 }
 
-func (q fifo[K]) push(k K) fifo[K] { return fifo[K]{q.front, &link[K]{k, q.back}} }
+func (q fifo[K]) empty() bool { return q.head == q.tail }
 
-func (q fifo[K]) pop() (k K, rest fifo[K], ok bool) {
-	if q.front == nil {
-		for b := q.back; b != nil; b = b.next {
-			q.front = &link[K]{b.key, q.front}
-		}
-		q.back = nil
-	}
-	if q.front == nil {
+func (q fifo[K]) push(seed maphash.Seed, k K) fifo[K] {
+	return fifo[K]{q.keys.with(seed, q.tail, k), q.head, q.tail + 1}
+}
+
+func (q fifo[K]) pop(seed maphash.Seed) (k K, rest fifo[K], ok bool) {
+	if q.empty() {
 		return k, q, false
 	}
-	return q.front.key, fifo[K]{q.front.next, q.back}, true
+	k, _ = q.keys.get(seed, q.head)
+	return k, fifo[K]{q.keys.without(seed, q.head), q.head + 1, q.tail}, true
 }

@@ -45,7 +45,7 @@ func NewMailbox[K comparable, T any](capacity int, key func(T) K, merge func(old
 	})
 	m.canTake = stm.NewCond(func(tx *stm.Tx) bool {
 		p := m.state.Get(tx)
-		return p.order != fifo[K]{} || p.closed && p.size == 0
+		return !p.order.empty() || p.closed && p.size == 0
 	})
 	return m
 }
@@ -79,7 +79,7 @@ func (m *Mailbox[K, T]) Put(tx *stm.Tx, v T) (lost prop.Lost[T], err error) {
 		p.size++
 		m.setMergeable(tx, k, true)
 		if !m.isBusy(&p, k) {
-			p.order = p.order.push(k)
+			p.order = p.order.push(m.seed, k)
 		}
 	}
 	p.waiting = p.waiting.with(m.seed, k, v)
@@ -125,7 +125,7 @@ func (m *Mailbox[K, T]) next(tx *stm.Tx) (v T, next *post[K, T], err error) {
 		return v, nil, err
 	}
 	p := *m.state.Get(tx)
-	k, rest, ok := p.order.pop()
+	k, rest, ok := p.order.pop(m.seed)
 	if !ok {
 		return v, nil, prop.ErrClosed
 	}
@@ -144,7 +144,7 @@ func (m *Mailbox[K, T]) Done(tx *stm.Tx, k K) {
 	}
 	p.busy = p.busy.without(m.seed, k)
 	if _, waits := p.waiting.get(m.seed, k); waits {
-		p.order = p.order.push(k)
+		p.order = p.order.push(m.seed, k)
 	}
 	m.state.Set(tx, &p)
 }
