@@ -163,6 +163,18 @@ func TestMalformedEntryThatHasNotRunIsRefused(t *testing.T) {
 	})
 }
 
+func TestBusyChainPutsNoMalformedEntryInDoubt(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		refused := r.traceRefusals()
+		r.run(ctx, func() { r.submit(ctx, nil, nth(0)) })
+		r.leap(ctx, 0, 8, op{Account: "b"}, op{Account: "c"}, op{Account: "d"})
+		r.cfg.Ledger, r.cfg.DropMalformed = stricter{}, true
+		r.cfg.BlockAt, r.cfg.Limits.HistoryMax = r.blockAt, 2
+		r.run(ctx, func() { r.expect(ctx, nth(0), Refused, errSignature) })
+		require.True(t, refused[nth(0).id()])
+	})
+}
+
 func TestProgressIsStoredOnlyWhileItIsNeeded(t *testing.T) {
 	for name, c := range map[string]struct {
 		index Index
