@@ -12,6 +12,7 @@ import (
 )
 
 // Limiter is a bucket of tokens, full at first, to which one is added every so often. It is a token bucket.
+// Its rate cannot be changed.
 type Limiter struct {
 	every time.Duration
 	burst int
@@ -37,7 +38,7 @@ func (l *Limiter) Props() prop.Props {
 }
 
 // Wait takes n tokens, and waits for them in line. With an error it has taken none. Zero tokens are granted at
-// once, whoever waits.
+// once, whoever waits. Unlike golang.org/x/time/rate, it waits for the deadline of ctx even if the tokens cannot come by then.
 //
 // Tokens are booked for the instant at which they were due, not for the one at which the caller wakes up. So late
 // timers do not lower the rate, and callers whose instants passed meanwhile return together.
