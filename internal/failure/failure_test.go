@@ -10,7 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/failure"
+	"github.com/synodkit/synod/registry/registrytest"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 func TestJoinMasksOnlyTheCancellation(t *testing.T) {
 	interrupted := &fs.PathError{Op: "read", Path: "journal", Err: context.Canceled}

@@ -15,9 +15,10 @@ import (
 
 // TestImports shows that what is here could have been written by anybody: of the module it imports the public packages
 // below it alone. The exception is the seam, through which functions that start tasks learn of a scope's refusal.
+// Package internal/failure gives no such access: it needs only the standard library, and joins errors as a scope does.
 func TestImports(t *testing.T) {
 	const module = "github.com/synodkit/synod/"
-	public := []string{module + "stm", module + "env", module + "sync/prop", module + "stm/persist", module + "internal/seam"}
+	public := []string{module + "stm", module + "env", module + "sync/prop", module + "stm/persist", module + "internal/seam", module + "internal/failure"}
 	seen := 0
 	require.NoError(t, fs.WalkDir(os.DirFS("../.."), ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "proptest") {
