@@ -85,7 +85,7 @@ func BenchmarkMailbox(b *testing.B) {
 		for v := range keys {
 			_, _ = prop.Send(ctx, m, v)
 		}
-		for v := 0; b.Loop(); v++ {
+		for v := keys; b.Loop(); v++ {
 			_, _ = prop.Send(ctx, m, v)
 			_, _ = prop.Recv(ctx, m)
 		}
@@ -106,7 +106,7 @@ func BenchmarkMailbox(b *testing.B) {
 		for v := range keys {
 			put(v)
 		}
-		for v := 0; b.Loop(); v++ {
+		for v := keys; b.Loop(); v++ {
 			put(v)
 			mu.Lock()
 			delete(waiting, order[0])
