@@ -3,6 +3,7 @@ package api
 import (
 	"encoding/json"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -39,4 +40,25 @@ func TestClient(t *testing.T) {
 	account, err := c.Account(ctx, a)
 	require.NoError(t, err)
 	require.Equal(t, Account{Address: a, Balance: 7, Next: 2}, account)
+}
+
+func TestOnlyANodeCanCallATransactionUnknown(t *testing.T) {
+	var id chain.Hash
+	for body, fromNode := range map[string]bool{
+		`{"error": "` + id.String() + ` is unknown here"}`: true, // as v0.1.0 answers
+		`{"stage": "unknown"}`:                             true,
+		`{"error": "Not Found"}`:                           false,
+		"404 page not found":                               false,
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, http.StatusNotFound) }))
+		t.Cleanup(server.Close)
+		c, err := NewClient(server.URL)
+		require.NoError(t, err)
+		t.Cleanup(c.Close)
+		_, err = c.TxFromNode(t.Context(), id)
+		require.Equal(t, fromNode, err == nil, body)
+		got, err := c.Tx(t.Context(), id)
+		require.NoError(t, err, body)
+		require.Equal(t, Unknown, got.Stage, body)
+	}
 }

@@ -64,7 +64,11 @@ func isUnanswered(err error) bool {
 // may drop one, and a load balancer may ask a node that it has not reached.
 func findOrResend(ctx context.Context, n *api.Client, raw []byte) (t api.Tx, _ error) {
 	err := payment.Retry(ctx, waitRetryMax, func() (err error) {
-		t, err = n.Tx(ctx, chain.HashOf(raw))
+		t, err = n.TxFromNode(ctx, chain.HashOf(raw))
+		if payment.HasStatus(err, http.StatusNotFound) {
+			// A proxy may have replaced the node's own 404. The next lookup shows whether this has helped.
+			_, _ = n.SubmitNew(ctx, raw)
+		}
 		return err
 	})
 	if err != nil {

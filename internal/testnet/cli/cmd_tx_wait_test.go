@@ -67,6 +67,44 @@ func TestWaitRepeatsRequestsThatAProxyFails(t *testing.T) {
 	}
 }
 
+func TestWaitTakesAProxys404ForNoAnswer(t *testing.T) {
+	for name, test := range map[string]struct {
+		outage time.Duration // of all routes
+		lost   bool          // the node lacks the transaction, and the proxy replaces the body of its 404
+		want   string
+	}{
+		"short outage": {outage: waitRetryMax / 2},
+		"long outage":  {outage: time.Hour, want: "the node no longer answers: Not Found (HTTP 404)"},
+		"error page":   {lost: true},
+	} {
+		for _, body := range []string{"", "404 page not found", `{"message":"no route"}`, `{"error":"Not Found"}`} {
+			synctest.Test(t, func(t *testing.T) {
+				end := env.Now(t.Context()).Add(test.outage)
+				lost := test.lost
+				n, err := api.NewClient("http://127.0.0.1:1")
+				require.NoError(t, err)
+				n.HTTP().Transport = directHandler(func(w http.ResponseWriter, r *http.Request) {
+					if env.Now(r.Context()).Before(end) || lost && strings.HasPrefix(r.URL.Path, "/tx/") {
+						http.Error(w, body, http.StatusNotFound)
+						return
+					}
+					if r.Method == http.MethodPost {
+						lost = false
+					}
+					fmt.Fprintf(w, `{"stage":%q}`, api.Included)
+				})
+				got, err := sendOptions{}.await(t.Context(), n, []byte{0}, t.Errorf)
+				if test.want != "" {
+					require.EqualError(t, err, test.want, name)
+					return
+				}
+				require.NoError(t, err, name)
+				require.Equal(t, api.Included, got.Stage, name)
+			})
+		}
+	}
+}
+
 // frozenUntil is a node whose requests time out before that moment, and which has included everything after it.
 type frozenUntil time.Time
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -53,6 +54,8 @@ type Target struct {
 func ReadTarget(ctx context.Context, node *api.Client, wanted chain.Hash) (Target, error) {
 	t, err := api.Get[Target](ctx, node, "/ledger")
 	switch {
+	case HasStatus(err, http.StatusNotFound) && !node.HasAnswered(): // a wrong URL is likelier than an outage
+		err = permanent{err}
 	case err != nil:
 	case t.Version == nil:
 		err = permanent{errors.New("client: the node serves no schema: want a kvledger chain on Synod v0.4.0 or later")}

@@ -56,3 +56,36 @@ func TestProxyThatFailsAfterAPaymentLeavesItPending(t *testing.T) {
 	}
 	require.EqualValues(t, len(statuses), s.total("bob"))
 }
+
+func TestClientOutlastsAProxyThatHasLostItsRoute(t *testing.T) {
+	s := serve(t, giftApp(), "tendermint", home.Tuning{})
+	var unrouted atomic.Int32 // so many further requests
+	c := s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if unrouted.Add(-1) >= 0 {
+			node = http.NotFoundHandler()
+		} else if r.URL.Path == "/tx" && r.Header.Get("If-None-Match") != "" {
+			unrouted.Store(6)
+		}
+		node.ServeHTTP(w, r)
+	})
+	s.pay(c, one("bob"))
+	unrouted.Store(3)
+	s.pay(c, one("bob"))
+	require.EqualValues(t, 2, s.total("bob"))
+
+	unrouted.Store(3)
+	must(firstBlock(t.Context(), c, 1))
+}
+
+func TestWrongURLFailsAtOnce(t *testing.T) {
+	var requests atomic.Int32
+	c := (&site{T: t}).client(func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		requests.Add(1)
+		http.NotFound(w, r)
+	})
+	_, err := client.Send(t.Context(), c, giftApp(), from(1), one("bob"))
+	require.ErrorContains(t, err, "HTTP 404")
+	_, err = firstBlock(t.Context(), c, 1)
+	require.ErrorContains(t, err, "HTTP 404")
+	require.EqualValues(t, 2, requests.Load())
+}
