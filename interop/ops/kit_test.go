@@ -80,7 +80,7 @@ func start(t *testing.T, name string, args ...string) server {
 		if name == binary() { // its children have process groups of their own, so it must stop them
 			_ = s.Process.Signal(syscall.SIGTERM)
 			defer time.AfterFunc(timeout, kill).Stop()
-		} else {
+		} else if s.ProcessState == nil { // after stop, its ID may be another's
 			kill()
 		}
 		_ = s.Wait()
@@ -90,6 +90,12 @@ func start(t *testing.T, name string, args ...string) server {
 		}
 	})
 	return s
+}
+
+// stop ends a process in order.
+func (s server) stop(t *testing.T) {
+	require.NoError(t, s.Process.Signal(syscall.SIGTERM))
+	_ = s.Wait() // the status after a signal differs between programs
 }
 
 // printed waits for output that matches a pattern, and returns its first group.

@@ -6,3 +6,5 @@ const client: Client = await connect("http://127.0.0.1:7700");
 export const outcome: Outcome = await client.send(key, "send", { Amount: 5n }, { id: "order 17" });
 // @ts-expect-error A balance is a bigint.
 export const balance: number = await client.balance(key.address);
+export const past: bigint = await client.at(outcome.height).balance(key.address);
+for await (const block of client.blocks(1)) client.blocks(block.height + 1, { prev: block.hash, prevTime: block.time });
