@@ -105,6 +105,23 @@ func TestWaitTakesAProxys404ForNoAnswer(t *testing.T) {
 	}
 }
 
+func TestCommandsDoNotCallATransactionUnknownAfterAProxys404(t *testing.T) {
+	n, err := api.NewClient("http://127.0.0.1:1")
+	require.NoError(t, err)
+	n.HTTP().Transport = directHandler(http.NotFound)
+
+	t.Run("light", func(t *testing.T) {
+		_, err := lightCheck{node: n}.receipt(t.Context(), chain.Hash{1}.String())
+		require.ErrorContains(t, err, "HTTP 404")
+	})
+	t.Run("repeated send", func(t *testing.T) {
+		var printed strings.Builder
+		p := &program{app: cointest.App(), stdout: &printed}
+		require.NoError(t, p.follow(t.Context(), n, sendOptions{retried: true}, []byte{0}))
+		require.Contains(t, printed.String(), string(api.Pending))
+	})
+}
+
 // frozenUntil is a node whose requests time out before that moment, and which has included everything after it.
 type frozenUntil time.Time
 

@@ -81,7 +81,7 @@ func (l lightCheck) receipt(ctx context.Context, hash string) (c light.Certifica
 	if err := id.UnmarshalText([]byte(hash)); err != nil {
 		return c, fmt.Errorf("--tx is %.80q, want all %d hexadecimal digits of a hash", hash, 2*len(id))
 	}
-	t, err := l.node.Tx(ctx, id)
+	t, err := l.node.TxFromNode(ctx, id)
 	if err != nil || t.Block == nil {
 		return c, cmp.Or(err, fmt.Errorf("the node names no block: %s", txText(t, "")))
 	}
