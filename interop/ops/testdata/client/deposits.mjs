@@ -9,9 +9,10 @@ import { watchDeposits } from "./watcher.mjs";
 const [step, url, file] = process.argv.slice(2);
 const [payer, customer, winner, owner, heir] = await Promise.all([1, 2, 3, 4, 5].map((n) => keyFromSeed(`0${n}`.repeat(32))));
 const cold = "77".repeat(32);
+const inheritance = 2n ** 60n + 77n; // A number cannot hold this.
 
 if (step === "genesis") {
-  console.log(`${payer.address},1000000000\n${heir.address},77\n${owner.address},9`);
+  console.log(`${payer.address},1000000000\n${heir.address},${inheritance}\n${owner.address},9`);
   process.exit();
 }
 
@@ -51,6 +52,7 @@ async function first() {
   await send(customer, "send", cold, 300);
   await send(customer, "send", customer.address, 50);
   await assert.rejects(send(customer, "send", cold, 1e15), { code: "failed" });
+  await send(heir, "send", cold, 2n ** 53n + 1n);
   await send(payer, "send", customer.address, 20);
   await send(payer, "award", winner.address, 5);
   for await (const block of client.blocks(assigned.height + 1)) {
@@ -64,7 +66,7 @@ async function first() {
   assert.deepEqual([customer, winner, heir].map((key) => byEvents(events, key)), [1000n + 900_000n + 50n + 20n, 0n, 0n]);
   const commission = byEvents(events, owner);
   assert.ok(commission > 0n);
-  const want = { [customer.address]: 1020n, [winner.address]: 5n, [heir.address]: 77n, [owner.address]: 9n + commission };
+  const want = { [customer.address]: 1020n, [winner.address]: 5n, [heir.address]: inheritance, [owner.address]: 9n + commission };
 
   const state = newState();
   assert.deepEqual(await credit(client, state, height), want);
@@ -81,6 +83,15 @@ async function first() {
 
   const old = await connect(url, { fetch: (url, options) => fetch(url.replace(/\?height=.*/, ""), options) });
   await assert.rejects(credit(old, newState(), height), /too old/);
+
+  // A node lists no flags once it has dropped their version, and a chain may give them other names or a text form.
+  for (const [listed, changed] of [['"amount":300', '"tokens":300'], ['"amount":300', '"amount":"3.00"'], ['"to":', '"payee":']]) {
+    const other = await connect(url, { fetch: async (url, options) => {
+      const answer = await fetch(url, options);
+      return new Response((await answer.text()).replaceAll(listed, changed), { status: answer.status });
+    } });
+    await assert.rejects(credit(other, newState(), height), /whose cost is unknown/, changed);
+  }
 
   // The export is of this height, so the following blocks are lost.
   writeFileSync(file, serialize(state));

@@ -35,6 +35,7 @@ export async function* watchDeposits(client, state) {
 
 function cost(tx) {
   if (tx.tx_receipt.failure) return tx.fee;
-  if (tx.action !== "send") throw new Error(`${tx.from} has signed ${tx.action}, whose cost is unknown`);
+  const known = tx.action === "send" && tx.to !== undefined && typeof tx.amount === "bigint";
+  if (!known) throw new Error(`${tx.from} has signed ${tx.action} as ${tx.hash}, whose cost is unknown`);
   return tx.to === tx.from ? tx.fee : tx.fee + tx.amount;
 }
