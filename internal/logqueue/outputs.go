@@ -25,6 +25,9 @@ var queues sync.Map
 // For gives a file a queue unless it has one, and returns that. If the standard log writes to the file, it
 // gets the queue too. For returns any other writer as it is, since its owner may not expect a late write.
 func For(out io.Writer) io.Writer {
+	if pipe, ok := out.(pipeWriter); ok {
+		return pipeWriter{For(pipe.out), pipe.closed}
+	}
 	file, ok := out.(*os.File)
 	if !ok {
 		return out
@@ -45,6 +48,9 @@ func ForSink(out io.Writer) io.Writer {
 // Via returns the queue of a file, or out itself if it has none. A line that is written there follows all
 // earlier ones.
 func Via(out io.Writer) io.Writer {
+	if pipe, ok := out.(pipeWriter); ok {
+		return pipeWriter{Via(pipe.out), pipe.closed}
+	}
 	if file, ok := out.(*os.File); ok { // another writer may not be comparable
 		if q, ok := queues.Load(file); ok {
 			return q.(*queue)
@@ -56,6 +62,9 @@ func Via(out io.Writer) io.Writer {
 // Await waits until the lines that a file's queue holds now are out, or ctx ends. It returns the error of
 // the file's latest write, which the writer of a queued line has not seen.
 func Await(ctx context.Context, out io.Writer) error {
+	if pipe, ok := out.(pipeWriter); ok {
+		out = pipe.out
+	}
 	q, ok := Via(out).(*queue)
 	if !ok {
 		return nil
