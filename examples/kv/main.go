@@ -3,10 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -14,21 +13,29 @@ import (
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/internal/decimal"
 	"github.com/synodkit/synod/internal/logqueue"
+	"github.com/synodkit/synod/internal/orderly"
 	"github.com/synodkit/synod/internal/usage"
 	"github.com/synodkit/synod/service"
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	_, err := usage.Execute(ctx, newCommand())
-	stop()
-	if err != nil {
-		fmt.Fprintln(logqueue.Via(os.Stderr), "kv:", err)
+	orderly.Main(orderly.Command{Run: execute, Report: reportError})
+}
+
+func execute(ctx context.Context, stdout, stderr io.Writer) error {
+	root := newCommand()
+	root.SetOut(stdout)
+	root.SetErr(stderr)
+	_, err := usage.Execute(ctx, root)
+	return err
+}
+
+func reportError(err error) (status int) {
+	if err == nil {
+		return 0
 	}
-	logqueue.Flush()
-	if err != nil {
-		os.Exit(1)
-	}
+	fmt.Fprintln(logqueue.Via(os.Stderr), "kv:", err)
+	return 1
 }
 
 // protocols returns those whose decisions are final.

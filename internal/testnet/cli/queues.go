@@ -20,7 +20,7 @@ import (
 func queueOutputs(p *program, outputs ...io.Writer) {
 	p.serves = true
 	for _, w := range outputs {
-		logqueue.For(destination(w))
+		logqueue.For(w)
 	}
 }
 
@@ -36,21 +36,7 @@ func leaveQueues(ctx context.Context, p *program) {
 }
 
 // queued returns a writer to w's queue, or w if it has none. Ask w itself whether it is a terminal.
-func queued(w io.Writer) io.Writer {
-	if pipe, ok := w.(pipeWriter); ok {
-		pipe.out = logqueue.Via(pipe.out)
-		return pipe
-	}
-	return logqueue.Via(w)
-}
-
-// destination returns the file to which a pipeWriter writes, or w.
-func destination(w io.Writer) io.Writer {
-	if pipe, ok := w.(pipeWriter); ok {
-		return pipe.out
-	}
-	return w
-}
+func queued(w io.Writer) io.Writer { return logqueue.Via(w) }
 
 // queueScheme begins the URL of the sink that queues go-log's outputs. Its query lists them.
 const queueScheme = "synod-queue"

@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/orderly"
 )
 
 // startProgram starts a process that is killed if it hangs. Its temporary files go to tmp.
@@ -46,7 +47,7 @@ func TestUpDeletesItsKeys(t *testing.T) {
 		last   string
 	}{
 		"SIGHUP":        {up, hangUp, 0, ""},
-		"closed output": {up, func(_ *exec.Cmd, out io.Closer) error { return out.Close() }, statusClosedOutput, ""},
+		"closed output": {up, func(_ *exec.Cmd, out io.Closer) error { return out.Close() }, orderly.StatusClosedOutput, ""},
 		"SIGHUP ignored": {
 			append([]string{"sh", "-c", `trap "" HUP; exec "$@" --until-block 10`, "sh"}, up...), hangUp, 0, "ok: all nodes",
 		},

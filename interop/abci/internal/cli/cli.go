@@ -4,35 +4,40 @@ package cli
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/logqueue"
+	"github.com/synodkit/synod/internal/orderly"
 	"github.com/synodkit/synod/internal/usage"
 	"github.com/synodkit/synod/interop/abci"
 )
 
-// Main runs the command in os.Args until it ends or gets SIGINT or SIGTERM, and exits.
+// Main runs the command in os.Args and exits. SIGINT, SIGTERM, SIGHUP and a closed output end the command in order.
 func Main(protocols catalog.Catalog) {
 	root := &cobra.Command{Use: "synod-abci", Short: "Run an ABCI 2 application on Synod", SilenceUsage: true, SilenceErrors: true}
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(initCommand(protocols), startCommand(protocols), upCommand(protocols), rollbackCommand(), idCommand())
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	_, err := usage.Execute(ctx, root)
-	stop()
-	status := 0
-	if err != nil {
-		fmt.Fprintln(logqueue.Via(os.Stderr), "synod-abci:", err)
-		status = 1
+	execute := func(ctx context.Context, stdout, stderr io.Writer) error {
+		root.SetOut(stdout)
+		root.SetErr(stderr)
+		_, err := usage.Execute(ctx, root)
+		return err
 	}
-	logqueue.Flush()
-	os.Exit(status)
+	orderly.Main(orderly.Command{Run: execute, Report: reportError})
+}
+
+func reportError(err error) (status int) {
+	if err == nil {
+		return 0
+	}
+	fmt.Fprintln(logqueue.Via(os.Stderr), "synod-abci:", err)
+	return 1
 }
 
 func protocolNames(protocols catalog.Catalog) string {
