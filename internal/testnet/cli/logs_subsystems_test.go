@@ -33,12 +33,12 @@ func loggedSources(t *testing.T, levels string) []string {
 func TestEachComponentHasASubsystem(t *testing.T) {
 	for levels, want := range map[string][]string{
 		"":                              {"synod/health"},
-		"synod/chain=info":              {"synod/chain chain"},
-		"synod/consensus=debug":         {"synod/consensus consensus"},
+		"synod/chain=info":              {"synod/chain chain", "synod/health"},
+		"synod/consensus=debug":         {"synod/consensus consensus", "synod/health"},
 		"synod=debug":                   {"synod", "synod chain", "synod consensus", "synod mempool", "synod/health"},
 		"synod=info,synod/chain=error":  {"synod", "synod mempool", "synod/health"},
 		"synod=info,synod/health=error": {"synod", "synod chain", "synod mempool"},
-		"synod/mempool=info,synod/statesync=info": {"synod/mempool mempool", "synod/statesync"},
+		"synod/mempool=info,synod/statesync=info": {"synod/health", "synod/mempool mempool", "synod/statesync"},
 		"info,synod=error":                        {"synod/health"},
 	} {
 		t.Run(levels, func(t *testing.T) {
