@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,11 +16,9 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service"
-	"github.com/synodkit/synod/stm"
 )
 
 const serveHelp = `Run one member. A write is on a quorum's disks before it is answered. Any member takes any request:
@@ -142,7 +139,7 @@ func serve(stop context.Context, o serveOptions, out io.Writer) error {
 		}
 		server := &http.Server{
 			Handler: api{m}.handler(), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
-			BaseContext: func(net.Listener) context.Context { return ctx },
+			BaseContext: func(net.Listener) context.Context { return ctx }, ErrorLog: logqueue.ServerLog(),
 		}
 		s.Go("http", func(context.Context) error {
 			if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
@@ -157,33 +154,4 @@ func serve(stop context.Context, o serveOptions, out io.Writer) error {
 		_ = server.Shutdown(grace) // Close ends what remains
 		return server.Close()
 	})
-}
-
-// reportChanges prints what an operator should know, until ctx ends.
-func reportChanges(ctx context.Context, m member, out io.Writer) {
-	for last := ""; env.Sleep(ctx, time.Second) == nil; {
-		line, _ := stm.Query(ctx, func(tx *stm.Tx) string { // it does not wait
-			status := m.Status(tx)
-			if m.Err(tx) != nil || len(status.Members) == 0 {
-				return status.State
-			}
-			line := fmt.Sprintf("members: %d", len(status.Members))
-			if m.ConsensusStatus(tx).Log != nil {
-				line += fmt.Sprintf(", term: %d, leader: %s", status.Term, cmp.Or(status.Leader, "none"))
-			}
-			for _, other := range status.Members {
-				if other.Error != "" {
-					line += "\n  " + other.Error
-				}
-			}
-			for _, warning := range status.Warnings {
-				line += "\n  " + warning
-			}
-			return line
-		})
-		if line != last {
-			fmt.Fprintln(out, line)
-			last = line
-		}
-	}
 }

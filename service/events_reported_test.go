@@ -1,0 +1,61 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+)
+
+func TestAProblemThatComesAndGoesHidesNoOther(t *testing.T) {
+	problem := func(topic, text string) fact {
+		return fact{ChangeEvent{Kind: "problem", Detail: text, Warning: true}, topic}
+	}
+	var reported reportedFacts
+	counts := map[string]int{}
+	look := func(now time.Duration, current ...fact) {
+		for _, e := range reported.update(current, now) {
+			counts[e.Kind+" "+e.Detail]++
+		}
+	}
+	for i := range 25 {
+		now := time.Duration(2*i) * time.Second
+		look(now, problem("a", "flood"), problem("", "own"))
+		look(now + time.Second)
+	}
+	look(50*time.Second, problem("b", "other"))
+	want := map[string]int{
+		"problem flood": resolutionsMax + 1, "resolved flood": resolutionsMax, "problem own": 25, "resolved own": 25, "problem other": 1,
+	}
+	require.Equal(t, want, counts)
+	look(time.Minute, problem("b", "other"))
+	want["resolved flood"]++
+	require.Equal(t, want, counts)
+}
+
+func TestStrangersThatClaimAnotherClusterCauseFewEvents(t *testing.T) {
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		problems := 0
+		w.config.Trace.Change = func(_ context.Context, e ChangeEvent) {
+			if e.Kind == "problem" && strings.Contains(e.Detail, "has founded another cluster") {
+				problems++
+			}
+		}
+		view := w.cluster()[0].components().view
+		for i := range 100 {
+			update(w.ctx, func(tx *stm.Tx) {
+				view.sighting.Set(tx, sighting{ID(fmt.Sprint("stranger", i)), env.Time(tx).Add(time.Second)})
+			})
+			w.sleep(time.Second)
+		}
+		w.Greater(problems, resolutionsMax)
+		w.LessOrEqual(problems, 2*resolutionsMax+1)
+	})
+}
