@@ -2,14 +2,16 @@
 import { byId, patch, svg } from "../lib/dom.js";
 import { healthOf } from "../lib/state.js";
 
-/** Returns the host of a node's URL: without a domain, and with its port only if another node shares it. @param {NodeState} node @param {NodeState[]} nodes */
+/** Returns a URL's IP address or the first part of its name, and its port with the colon. `new URL` throws at the zone of an IPv6 address. @param {string} url */
+function splitHost(url) {
+  const [, host = "", port = ""] = url.match(/\/\/(\[.*\]|[^:/]*)(:\d+)?/) ?? [];
+  return { host: /^(\[|[\d.]+$)/.test(host) ? host : host.split(".")[0], port };
+}
+
+/** Returns a node's host, with its port only if another node has the same host. @param {NodeState} node @param {NodeState[]} nodes */
 function hostOf(node, nodes) {
-  const machine = (/** @type {NodeState} */ n) => {
-    const { hostname } = new URL(n.url);
-    return /^[\d.]+$/.test(hostname) ? hostname : hostname.split(".")[0];
-  };
-  const host = machine(node), { port } = new URL(node.url);
-  return port && nodes.some((n) => n !== node && n.url && machine(n) === host) ? `${host}:${port}` : host;
+  const { host, port } = splitHost(node.url);
+  return nodes.some((n) => n !== node && splitHost(n.url).host === host) ? host + port : host;
 }
 
 /** Returns the text in a node's circle. A node that has never answered has only its URL for a name. @param {NodeState[]} nodes @param {number} i @param {boolean} roomy */
