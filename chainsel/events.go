@@ -60,7 +60,7 @@ type Switch struct {
 }
 
 // Event is what a tracer sees, after it is true. Extended and Switched come once a move, with Move; the others once a block handed in; those of
-// snapshots have no Verdict.
+// snapshots have no Verdict. That of a snapshot which replaces the selection of an open chain has Move.From and Move.To.
 type Event struct {
 	Verdict  Verdict
 	Block    chain.Tip // the block judged; of a move: the new tip; of a snapshot: the block after which its state is

@@ -90,3 +90,14 @@ func TestBlocksBelowAJumpAreDeletedInBoundedBatches(t *testing.T) {
 	require.Empty(t, entries(t, mem))
 	require.Equal(t, pruneMax, largest)
 }
+
+func TestTheEventOfAJumpHasBothTips(t *testing.T) {
+	blocks := counted(20)
+	cfg, traced, _ := snapping(store.NewMemory())
+	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
+		add(t, ctx, c, blocks[:8]...)
+		require.NoError(t, c.Jump(ctx, snapshotAfter(t, blocks)))
+	})
+	require.Len(t, *traced, 1)
+	require.Equal(t, Switch{From: tipOf(blocks[:8]), To: tipOf(blocks)}, (*traced)[0].Move)
+}

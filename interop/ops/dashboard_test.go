@@ -168,6 +168,7 @@ func TestBrowserAttach(t *testing.T) {
 	run(t, binary(), "init", "--out", dir, "--nodes", "3", "--consensus", "raft", "--slot", "500ms")
 	p := open(t, attach(t, "7700", "127.0.0.1:7701", "http://127.0.0.1:7702"))
 	p.shows("#verdict", "No node answers")
+	p.shows("#topology text", `^127\.0\.0\.1:7700\|127\.0\.0\.1:7701\|127\.0\.0\.1:7702$`)
 	var last server
 	for i := range 3 {
 		last = start(t, binary(), "node", "--home", filepath.Join(dir, fmt.Sprint("node", i)), "--cors", "http://127.0.0.1:7701")
