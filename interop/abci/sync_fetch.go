@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
+	"github.com/synodkit/synod/interop/abci/internal/provoked"
 	"github.com/synodkit/synod/interop/abci/internal/socket"
 	"github.com/synodkit/synod/p2p"
 )
@@ -62,7 +63,7 @@ func (s *syncer) needed() int64 { return s.rules.WitnessPower(s.trusted) }
 func (s *syncer) enough(power int64) bool { return power >= s.needed() }
 
 func (s *syncer) reject(peer p2p.PeerID, err error) {
-	s.config.Report(fmt.Errorf("%w: from %s: %w", ErrSnapshot, peer, err))
+	s.config.Report(provoked.Mark(provoked.Snapshot, string(peer), fmt.Errorf("%w: from %s: %w", ErrSnapshot, peer, err)))
 }
 
 // survey returns the snapshots that enough validators offer, newest first.
@@ -82,7 +83,7 @@ func (s *syncer) collectOffers(ctx context.Context, peers []p2p.PeerID, untruste
 			err = s.rules.Domain("peer").Verify(o.Key, []byte(peer), o.Signature)
 		}
 		if err != nil {
-			s.reject(peer, fmt.Errorf("forged offer: %w", err))
+			s.config.Report(provoked.Mark(provoked.Offer, string(peer), fmt.Errorf("%w: from %s: forged offer: %w", ErrSnapshot, peer, err)))
 		} else if power := s.trusted.Power(o.Key); power > 0 || untrustedToo {
 			for _, offered := range o.Snapshots[:min(len(o.Snapshots), offersMax)] {
 				all = countOffer(all, offered, source{peer, o.Key}, power)

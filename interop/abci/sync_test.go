@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
+	"github.com/synodkit/synod/interop/abci/internal/provoked"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/store"
 )
@@ -104,6 +105,7 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 		}
 		require.Empty(t, s.survey(ctx, []p2p.PeerID{"node0", "node0", "impostor"}))
 		require.ErrorContains(t, reports, "from impostor: forged offer")
+		require.ErrorAs(t, reports, new(*provoked.Error), "a stranger can repeat it in each survey")
 
 		offered := s.survey(ctx, peers[:2])[0]
 		require.ErrorIs(t, s.install(ctx, offered, n.genesis.State), ErrSnapshot)

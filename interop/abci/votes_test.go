@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/provoked"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
@@ -77,7 +78,9 @@ func TestFailureOverAnExtensionStopsTheBlock(t *testing.T) {
 	require.NoError(t, apply(&extender{bytes: blocks.ExtensionBytesMax, status: comet.VERIFY_VOTE_EXTENSION_STATUS_ACCEPT}))
 	require.NoError(t, reports.take())
 	require.NoError(t, apply(&extender{status: comet.VERIFY_VOTE_EXTENSION_STATUS_REJECT}))
-	require.ErrorContains(t, reports.take(), "rejects the vote extension")
+	rejection := reports.take()
+	require.ErrorContains(t, rejection, "rejects the vote extension")
+	require.ErrorAs(t, rejection, new(*provoked.Error), "each validator can cause one for each block")
 	require.ErrorContains(t, apply(&extender{bytes: blocks.ExtensionBytesMax + 1}), "ExtendVote returned 1048577 bytes")
 	require.ErrorContains(t, apply(&extender{}), "VerifyVoteExtension returned status UNKNOWN")
 	require.ErrorContains(t, apply(&extender{err: errors.New("broken")}), "VerifyVoteExtension: ")
