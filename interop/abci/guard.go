@@ -87,6 +87,9 @@ func (g *storeGuard) beginEra(ctx context.Context) (unused bool, _ error) {
 	if err != nil {
 		return false, err
 	}
+	if err := forgetRefusedBlock(ctx, c.Store, tip); err != nil {
+		return false, err
+	}
 	self := c.Key.Public()
 	_, err = host.Recover(ctx, c.Protocol, host.RecoverConfig{Store: c.Store, Self: consensus.ID(self[:]), Restart: true, Era: c.Era})
 	if err != nil || c.StateSync { // a node that takes a snapshot leaves its own blocks behind
