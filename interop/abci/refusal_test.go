@@ -202,9 +202,17 @@ func TestPowerCutAfterARefusalKeepsTheBallot(t *testing.T) {
 	disk := newVolatileStore()
 	u := newUpgradeSite(t, disk)
 	u.expectFailure("old", disk, upgradeNeeded)
-	left := disk.afterPowerCut()
-	u.expectFailure("old", left, upgradeNeeded) // the operator has forgotten to change the release
-	u.expectUpgrade(left)
+	u.expectUpgrade(disk.afterPowerCut())
+}
+
+func TestSecondRefusalKeepsTheBallot(t *testing.T) {
+	st := store.NewMemory()
+	u := newUpgradeSite(t, st)
+	u.expectFailure("old", st, upgradeNeeded)
+	a := u.attached(0, releaseOf(&u.state, "old"), st).caughtUp(t) // it holds no votes of the others now
+	require.ErrorContains(t, a.decide(t.Context(), u.payload), upgradeNeeded)
+	require.Contains(t, a.voting.votes.Load(t.Context()), testKey(0).Public(), "the vote does not wait for the migration")
+	u.expectUpgrade(st)
 }
 
 func TestPowerCutBeforeARefusalIsStoredNeedsTheOldReleaseOnce(t *testing.T) {
