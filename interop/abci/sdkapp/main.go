@@ -1,5 +1,6 @@
 // Command sdkapp is a plain Cosmos SDK chain. It consists of the SDK's own
 // modules, server and commands and of ibc-go, and imports nothing of Synod.
+// SDKAPP_OPTIONS=1 adds the options that chains set in production.
 package main
 
 import (

@@ -28,7 +28,15 @@ func TestUpOnJolteon(t *testing.T) {
 	require.Contains(t, all[2].cli("query", "tx", hash), "MsgSend")
 }
 
-func TestLifeOfAChainOnTendermint(t *testing.T) {
+func TestLifeOfAChainOnTendermint(t *testing.T) { liveThroughAnUpgrade(t) }
+
+// With the options, the new release exits if it gets any call of consensus before its migration.
+func TestLifeOfAChainWithTheOptionsOfProduction(t *testing.T) {
+	t.Setenv("SDKAPP_OPTIONS", "1")
+	liveThroughAnUpgrade(t)
+}
+
+func liveThroughAnUpgrade(t *testing.T) {
 	all, flags := newMachines(t, 6)
 	run(t, program("synod-abci"), append([]string{"init", "--validators", "4", "--full-nodes", "2"}, flags...)...)
 	for _, m := range all {
