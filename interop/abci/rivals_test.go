@@ -211,35 +211,31 @@ func TestEveryProtocolKeepsTheWritesOfRivalledBlocks(t *testing.T) {
 	})
 }
 
-// forgetful proposes each transaction once, as the SDK's mempool does with optimistic execution.
-type forgetful struct {
-	journal
-	proposed bool
-}
+// auction takes transactions only into every tenth block.
+type auction struct{ journal }
 
-func (f *forgetful) PrepareProposal(_ context.Context, q *comet.PrepareProposalRequest) (*comet.PrepareProposalResponse, error) {
-	if f.proposed {
-		return new(comet.PrepareProposalResponse), nil
+func (a *auction) PrepareProposal(ctx context.Context, q *comet.PrepareProposalRequest) (*comet.PrepareProposalResponse, error) {
+	if q.Height%10 != 2 {
+		q.Txs = nil
 	}
-	f.proposed = true
-	return &comet.PrepareProposalResponse{Txs: q.Txs}, nil
+	return a.journal.PrepareProposal(ctx, q)
 }
 
-func TestStrandedPaymentIsReportedAndKept(t *testing.T) {
+// Until its next round, the auction answers exactly as an SDK chain that has lost the payment from its mempool.
+func TestPaymentOfAnUndecidedBlockWaitsWithoutAWarning(t *testing.T) {
 	var reports reportLog
 	ctx, c := t.Context(), newCluster(t, tendermint.Protocol(), 1)
 	c.base.Report = reports.add
-	a := c.attached(0, new(forgetful), store.NewMemory()).readyToJudge(t)
+	a := c.attached(0, new(auction), store.NewMemory()).readyToJudge(t)
 	require.NoError(t, a.applyNext(ctx))
 	_, _, err := a.pool.Add(ctx, []byte("pay"), "")
 	require.NoError(t, err)
-	for range 9 {
-		require.NoError(t, reports.take())
+	for range 10 {
 		require.NotEmpty(t, a.proposeNow(t))
 		require.NoError(t, a.applyNext(ctx))
 	}
-	warning := reports.take()
-	require.ErrorContains(t, warning, fmt.Sprintf("%X", hashOf([]byte("pay"))))
-	require.ErrorContains(t, warning, "Mempool().Insert after each successful recheck")
-	require.Len(t, a.pool.Load(ctx), 1)
+	b, err := blocks.DecodeBlock(a.proposeNow(t))
+	require.NoError(t, err)
+	require.Equal(t, [][]byte{[]byte("pay")}, b.Txs)
+	require.NoError(t, reports.take())
 }
