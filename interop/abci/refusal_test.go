@@ -26,8 +26,10 @@ import (
 
 const (
 	upgradeHeight = 3
-	upgradeNeeded = "UPGRADE NEEDED"
-	unmigrated    = "before the migration"
+
+	// The tests know a failure by its call. CometBFT's server may close the connection before it has sent the text.
+	upgradeNeeded = "FinalizeBlock: "
+	unmigrated    = "ExtendVote: "
 )
 
 // release is the "old" or the "new" release of a journal. The old one refuses the upgrade's block, and the
@@ -46,7 +48,7 @@ func releaseOf(state *journal, name string) *release {
 
 func (r *release) needMigration() error {
 	if r.name == "new" && r.height() < upgradeHeight {
-		return errors.New(unmigrated)
+		return errors.New("before the migration")
 	}
 	return nil
 }
@@ -81,7 +83,7 @@ func (r *release) ProcessProposal(ctx context.Context, q *comet.ProcessProposalR
 func (r *release) FinalizeBlock(ctx context.Context, q *comet.FinalizeBlockRequest) (*comet.FinalizeBlockResponse, error) {
 	if r.name == "old" && q.Height == upgradeHeight {
 		r.onRefusal()
-		return nil, errors.New(upgradeNeeded)
+		return nil, errors.New("UPGRADE NEEDED")
 	}
 	return r.journal.FinalizeBlock(ctx, q)
 }
