@@ -101,6 +101,10 @@ func TestFreezeRefusesAForgottenMigration(t *testing.T) {
 			failure := m.freeze("v2", v2)
 			require.Contains(t, failure, c.cause)
 			require.Contains(t, failure, "a named function that does nothing")
+			if c.cause != missing { // any entry would halt the upgrade, whether or not it matters
+				require.NotContains(t, failure, "if no entry matters")
+				require.Contains(t, failure, "convert or delete its entries")
+			}
 			require.NoFileExists(t, "../v2.sum")
 
 			excused := v2
