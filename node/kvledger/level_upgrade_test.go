@@ -55,6 +55,7 @@ func TestMistakesAreRefusedAtTheStart(t *testing.T) {
 		{"at least the 1", func(a *app) { a.Rules = 0 }},
 		{"seconds", func(a *app) { a.Heartbeat = int64(time.Minute) }},
 		{"would run again", func(a *app) { a.Migrate = a.Previous.(app).Migrate }},
+		{"a name of its own", func(a *app) { a.Migrate = a.Previous.(app).Migrate }},
 		{"would run again", func(a *app) {
 			*a = previous()
 			a.Version = 2

@@ -20,7 +20,8 @@ func (r *rules) checkUpgrade() error {
 		return nil
 	}
 	if r.repeatsMigration() {
-		return errors.New("App.Migrate is that of the version before, and would run again; make the version with App.Next")
+		return errors.New("App.Migrate is that of the version before, and would run again; make the version with App.Next, " +
+			"and if it needs a migration, declare that as a function with a name of its own")
 	}
 	for _, t := range r.previous.tables {
 		old := t.schema()
