@@ -1,0 +1,3 @@
+package faulty // want only some builds
+
+func feeOnPlan9() {}
