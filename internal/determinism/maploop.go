@@ -203,7 +203,10 @@ func (l *mapLoop) isPrivate(target ast.Expr) bool {
 	}
 	v := l.variable(target)
 	block := l.parents[l.loop]
-	return declaredIn(v, block) &&
+	function := l.enclosing(l.loop)
+	isReplacedResult := declaredIn(v, function) && v.Kind() == types.ResultVar && block == bodyOf(function) &&
+		all(l.returns, func(s *ast.ReturnStmt) bool { return len(s.Results) > 0 })
+	return (declaredIn(v, block) || isReplacedResult) &&
 		all(l.uses[v], func(use *ast.Ident) bool { return use.Pos() > l.loop.Pos() }) &&
 		(isPlainData(v.Type()) || l.isFresh(target, block, map[*types.Var]bool{}))
 }

@@ -396,8 +396,7 @@ func byMethod(list []pair) {
 	sort.Sort(byAmount(list))
 }
 
-func checkedSum(m amounts) (uint64, bool) {
-	var sum uint64
+func checkedSum(m amounts) (sum uint64, ok bool) {
 	for _, v := range m {
 		if sum+v < sum {
 			return 0, false
