@@ -4,7 +4,6 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
-	"slices"
 )
 
 // pureNames only compute a result from their arguments.
@@ -146,32 +145,30 @@ func (p *program) isFresh(e ast.Expr, scope ast.Node, seen map[*types.Var]bool) 
 	return false
 }
 
-// mayPanic reports whether a pure node may panic for some values of the variables within scope.
+// mayPanic reports whether a pure node within scope may panic.
 func (p *program) mayPanic(node, scope ast.Node) bool {
-	varies := func(e ast.Expr) bool {
-		return slices.ContainsFunc(p.variablesIn(e), func(v *types.Var) bool { return declaredIn(v, scope) })
-	}
+	isVariable := func(e ast.Expr) bool { return p.info.Types[e].Value == nil }
 	for n := range ast.Preorder(node) {
 		var may bool
 		switch n := n.(type) {
 		case *ast.BinaryExpr:
-			may = (n.Op == token.QUO || n.Op == token.REM || n.Op == token.SHL || n.Op == token.SHR) && varies(n.Y)
+			may = isAny(n.Op.String(), "/ % << >>") && isVariable(n.Y)
 		case *ast.AssignStmt:
-			may = isAny(n.Tok.String(), "/= %= <<= >>=") && varies(n.Rhs[0])
+			may = isAny(n.Tok.String(), "/= %= <<= >>=") && isVariable(n.Rhs[0])
 		case *ast.IndexExpr:
-			isChecked := has[*types.Array](p.typeOf(n.X)) && p.info.Types[n.Index].Value != nil
-			may = !has[*types.Map](p.typeOf(n.X)) && !isChecked && varies(n)
+			isChecked := has[*types.Array](p.typeOf(n.X)) && !isVariable(n.Index)
+			may = !has[*types.Map](p.typeOf(n.X)) && !isChecked
 		case *ast.SliceExpr:
-			may = (n.Low != nil || n.High != nil) && varies(n)
+			may = n.Low != nil || n.High != nil
 		case *ast.StarExpr, *ast.TypeAssertExpr:
-			may = varies(n.(ast.Expr))
+			may = true
 		case *ast.SelectorExpr:
-			may = has[*types.Pointer](p.typeOf(n.X)) && varies(n.X)
+			may = has[*types.Pointer](p.typeOf(n.X)) && !p.isNotNil(n.X, scope)
 		case *ast.CallExpr:
 			if declared := p.functions[p.function(n.Fun)]; declared != nil { // it is pure, and so not recursive
-				may = varies(n) && p.mayPanic(declared.Body, declared)
+				may = p.mayPanic(declared.Body, declared)
 			} else {
-				may = isAny(p.name(n.Fun), "make math/big.Int.*") && varies(n)
+				may = isAny(p.name(n.Fun), "make math/big.Int.*")
 			}
 		}
 		if may {
@@ -179,6 +176,16 @@ func (p *program) mayPanic(node, scope ast.Node) bool {
 		}
 	}
 	return false
+}
+
+// isNotNil knows a Context, and the pointer p within a loop over p.Field.
+func (p *program) isNotNil(pointer ast.Expr, scope ast.Node) bool {
+	if loop, ok := scope.(*ast.RangeStmt); ok {
+		if field, ok := loop.X.(*ast.SelectorExpr); ok && p.variable(pointer) != nil && p.variable(pointer) == p.variable(field.X) {
+			return true
+		}
+	}
+	return typeName(p.typeOf(pointer)) == kvledger+".Context"
 }
 
 func (p *program) variablesIn(node ast.Node) (found []*types.Var) {

@@ -603,3 +603,14 @@ func panicsForALeader(m amounts) (name string, share uint64) {
 	}
 	return name, share
 }
+
+func returnOrDivide(m amounts, parts uint64) (uint64, bool) {
+	var sum uint64
+	for _, v := range m { // want random order
+		if v == 0 {
+			return 0, false
+		}
+		sum += v / parts
+	}
+	return sum, true
+}

@@ -438,3 +438,17 @@ func latest(m map[string]time.Time) (last time.Time) {
 	}
 	return last
 }
+
+type poll struct {
+	votes amounts
+	limit uint64
+}
+
+func (p *poll) isValid() bool {
+	for _, v := range p.votes {
+		if v > p.limit {
+			return false
+		}
+	}
+	return true
+}
