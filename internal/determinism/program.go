@@ -33,6 +33,7 @@ type program struct {
 	methods   map[string][]*types.Func // by name
 	origins   map[*types.Var][]origin
 	pure      map[*types.Func]bool   // the answers so far
+	panics    map[*types.Func]bool   // likewise
 	keySorts  map[*ast.CallExpr]bool // sorts without ties, as the check of the loop before each has found
 }
 
@@ -54,6 +55,7 @@ func newProgram(home string) *program {
 		methods:   map[string][]*types.Func{},
 		origins:   map[*types.Var][]origin{},
 		pure:      map[*types.Func]bool{},
+		panics:    map[*types.Func]bool{},
 		keySorts:  map[*ast.CallExpr]bool{},
 	}
 }

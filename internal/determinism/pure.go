@@ -165,17 +165,26 @@ func (p *program) mayPanic(node, scope ast.Node) bool {
 		case *ast.SelectorExpr:
 			may = has[*types.Pointer](p.typeOf(n.X)) && !p.isNotNil(n.X, scope)
 		case *ast.CallExpr:
-			if declared := p.functions[p.function(n.Fun)]; declared != nil { // it is pure, and so not recursive
-				may = p.mayPanic(declared.Body, declared)
-			} else {
-				may = isAny(p.name(n.Fun), "make math/big.Int.*")
-			}
+			may = p.callMayPanic(n)
 		}
 		if may {
 			return true
 		}
 	}
 	return false
+}
+
+func (p *program) callMayPanic(call *ast.CallExpr) bool {
+	f := p.function(call.Fun)
+	declared := p.functions[f]
+	if declared == nil {
+		return isAny(p.name(call.Fun), "make math/big.Int.*")
+	}
+	if _, known := p.panics[f]; !known {
+		p.panics[f] = true // this ends a recursion
+		p.panics[f] = p.mayPanic(declared.Body, declared)
+	}
+	return p.panics[f]
 }
 
 // isNotNil knows a Context, and the pointer p within a loop over p.Field.

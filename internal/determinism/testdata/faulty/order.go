@@ -614,3 +614,18 @@ func returnOrDivide(m amounts, parts uint64) (uint64, bool) {
 	}
 	return sum, true
 }
+
+func depth(n int) int {
+	if n == 0 {
+		return 0
+	}
+	return depth(n/2) + 1
+}
+
+func callsRecursion(m map[string]int) bool {
+	shallow := true
+	for _, n := range m { // want random order
+		shallow = shallow && depth(n) < 9
+	}
+	return shallow
+}
