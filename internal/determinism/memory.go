@@ -12,15 +12,12 @@ const retained = "is lost in a restart, and outlasts a failed transaction: keep 
 func (c *checker) checkChanges(n ast.Node) {
 	s := memorySearch{checker: c, change: n}
 	for _, target := range targetsOf(n) {
-		s.seen = map[visit]bool{}
 		s.place(target)
 	}
 	if send, ok := n.(*ast.SendStmt); ok {
-		s.seen = map[visit]bool{}
 		s.referent(send.Chan, false)
 	}
 	if call, ok := n.(*ast.CallExpr); ok && c.changedBy(call) != nil {
-		s.seen = map[visit]bool{}
 		s.byCall = true
 		s.referent(c.changedBy(call), false)
 	}
@@ -46,7 +43,8 @@ func (p *program) changedBy(call *ast.CallExpr) ast.Expr {
 	name := p.name(call.Fun)
 	receiver := p.receiver(call.Fun)
 	if receiver == nil {
-		changesFirst := isAny(name, "copy delete clear maps.Copy maps.Insert maps.DeleteFunc container/heap.* fmt.Fprint* sort.Sort sort.Stable") ||
+		changesFirst := isAny(name, "copy delete clear maps.Copy maps.Insert maps.DeleteFunc container/heap.* sort.Sort sort.Stable") ||
+			isAny(name, "fmt.Fprint* io.WriteString io.Copy* encoding/binary.Write encoding/binary.Put*") ||
 			isAnyOf(name, "sort", "Ints Strings Slice SliceStable") ||
 			isAnyOf(name, "slices", "Sort SortFunc SortStableFunc Reverse Delete* Insert Replace Compact*") ||
 			isAnyOf(name, "sync/atomic", "Add* And* Or* Store* Swap* CompareAndSwap*")
@@ -66,7 +64,7 @@ func (p *program) changedBy(call *ast.CallExpr) ast.Expr {
 		changes = isAny(method.Name(), "Write* Read Reset")
 	case isAny(name, "math/big.*"):
 		changes = declared.Name() == "z" // package big gives that name only to a result
-	case isAny(name, "regexp.* encoding/base* log.* log/slog.* time.Location.* strings.Replacer.* sync.Mutex.* sync.RWMutex.* sync.Once.*"):
+	case isAny(name, "regexp.* encoding/base* log.* log/slog.* time.Location.* strings.Replacer.* sync.Mutex.* sync.RWMutex.*"):
 	case isAny(name, kvledger+".Context.*"), takesContext(method.Signature()): // its tables are in the Context
 	default:
 		changes = has[*types.Pointer](declared.Type()) && !isAny(method.Name(), "Load Len String Bytes Error Cmp* Eq* Lt Gt Sign Is* Clone")
@@ -82,12 +80,11 @@ type memorySearch struct {
 	*checker
 	change ast.Node
 	byCall bool
-	seen   map[visit]bool
 }
 
 type visit struct {
-	variable *types.Var
-	deep     bool
+	variable     *types.Var
+	deep, byCall bool
 }
 
 // place takes an expression that is itself changed.
@@ -151,10 +148,11 @@ func (s memorySearch) referent(e ast.Expr, deep bool) {
 }
 
 func (s memorySearch) followVariable(v *types.Var, deep bool) {
-	if v == nil || s.seen[visit{v, deep}] {
+	step := visit{v, deep, s.byCall}
+	if v == nil || s.visited[step] {
 		return
 	}
-	s.seen[visit{v, deep}] = true
+	s.visited[step] = true
 	for _, o := range s.origins[v] {
 		s.follow(o, deep)
 	}
@@ -216,12 +214,10 @@ func (p *program) runsAtStart(n ast.Node, seen map[*types.Func]bool) bool {
 }
 
 // isCaptured reports whether a use of a variable is in a closure that outlives the variable's function.
-// Those are the functions of an App, and closures that are returned to initialize a global.
+// Those are the functions of an App with their helpers, and closures that are returned to initialize a global.
 func (p *program) isCaptured(v *types.Var, use ast.Node) bool {
 	for function := p.enclosing(use); function != nil && !declaredIn(v, function); function = p.enclosing(function) {
-		_, user := p.called(p.parents[function])
-		isView := isAnyOf(user, kvledger, "State.View State.Prove Verify")
-		if takesContext(p.signature(function)) && !isView && !p.inBlock(function) {
+		if p.kept[function] {
 			return true
 		}
 		_, isReturned := p.parents[function].(*ast.ReturnStmt)
@@ -230,6 +226,36 @@ func (p *program) isCaptured(v *types.Var, use ast.Node) bool {
 		}
 	}
 	return false
+}
+
+// recordKept finds the functions of an App, which get a Context although they were made without one.
+func (p *program) recordKept(n ast.Node) {
+	literal, ok := n.(*ast.FuncLit)
+	if !ok || !takesContext(p.signature(literal)) {
+		return
+	}
+	if _, user := p.called(p.parents[literal]); !isAnyOf(user, kvledger, "State.View State.Prove Verify") {
+		p.keep(literal)
+	}
+}
+
+// keep records a closure that lives as long as an App, and so do the closures that it has captured.
+func (p *program) keep(closure *ast.FuncLit) {
+	if p.kept[closure] || p.inBlock(closure) {
+		return
+	}
+	p.kept[closure] = true
+	for n := range ast.Preorder(closure) {
+		id, ok := n.(*ast.Ident)
+		if !ok || !has[*types.Signature](p.typeOf(id)) || declaredIn(p.variable(id), closure) {
+			continue
+		}
+		for _, source := range p.sources(id) {
+			if helper, ok := source.(*ast.FuncLit); ok {
+				p.keep(helper)
+			}
+		}
+	}
 }
 
 // inBlock reports whether a node is within a function that has a Context.

@@ -2,11 +2,14 @@ package faulty
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
+	"io"
 	"maps"
 	"math/big"
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/synodkit/synod/node/kvledger"
@@ -112,4 +115,43 @@ func stateBehindInterface(modules []module) kvledger.App[op] {
 func throughLiteral() {
 	lists := map[int][]uint64{0: tiers} // want global tiers
 	lists[0][0] = 2
+}
+
+func writesToHash(n uint64) {
+	binary.Write(hasher, binary.BigEndian, n) // want global hasher
+	io.WriteString(hasher, "a")               // want global hasher
+}
+
+var setup sync.Once
+
+func oncePerProcess(c *kvledger.Context) {
+	setup.Do(func() { c.Emit("opened") }) // want global setup
+}
+
+func sequence() func() int {
+	last := 0
+	return func() int {
+		last++ // want closure keeps
+		return last
+	}
+}
+
+func stateInHelpers() kvledger.App[op] {
+	next := sequence()
+	numbers := map[string]int{}
+	register := func(name string) { numbers[name] = next() } // want closure keeps
+	return kvledger.App[op]{Execute: func(c *kvledger.Context, x op) error {
+		register(x.Claim.Name)
+		return nil
+	}}
+}
+
+func sharesAPointer() kvledger.App[op] {
+	kept := &cache{}
+	return kvledger.App[op]{Begin: func(*kvledger.Context) error {
+		alias := kept
+		alias.hits = 1 // want closure keeps
+		alias.hits = 2 // want closure keeps
+		return nil
+	}}
 }

@@ -134,3 +134,15 @@ func kindInChangedTable(c *kvledger.Context, name string) {
 	kinds[0] = name
 	c.Emit(kinds[0]) // want computed kind
 }
+
+func numberedPool(id uint64) bank.Pool { return bank.Pool(fmt.Sprintf("loan/%d", id)) }
+func paddedPool(id uint64) bank.Pool   { return bank.Pool(fmt.Sprintf("%064d", id)) }     // want method For
+func namedPool(name string) bank.Pool  { return bank.Pool(fmt.Sprintf("loan/%s", name)) } // want method For
+
+func explain(err error) error { return fmt.Errorf("the amount: %w", err) }
+
+func sharesAHelper(s string) (string, string) {
+	_, err := strconv.Atoi(s)
+	first := explain(err).Error()      // want text of an error
+	return first, explain(err).Error() // want text of an error
+}

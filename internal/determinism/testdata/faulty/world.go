@@ -100,3 +100,5 @@ func excuses() {
 	_ = time.Now()
 	_, _ = time.Now(), "//determinism:ok a string is no comment" // want clock
 }
+
+func unsignedSeconds(d time.Duration) uint64 { return uint64(d.Seconds()) } // want floating point

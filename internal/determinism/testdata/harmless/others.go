@@ -147,3 +147,21 @@ func excused() {
 	//determinism:ok the same
 	_ = time.Now()
 }
+
+func days(d time.Duration) int { return int(d.Hours()) / 24 }
+
+func sequence() func() int {
+	last := 0
+	return func() int {
+		last++
+		return last
+	}
+}
+
+func twice(f func()) func(*kvledger.Context) { return func(*kvledger.Context) { f(); f() } }
+
+func closuresOfOneBlock(c *kvledger.Context) (sum int) {
+	next := sequence()
+	twice(func() { sum += next() })(c)
+	return sum
+}
