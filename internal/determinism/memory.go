@@ -195,12 +195,12 @@ func (s memorySearch) reportKept(e ast.Expr) bool {
 }
 
 // runsAtStart reports whether a node runs only while the program's globals are initialized.
-func (p *program) runsAtStart(n ast.Node, seen map[*types.Func]bool) bool {
-	switch function := p.enclosing(n).(type) {
+func (c *checker) runsAtStart(n ast.Node, seen map[*types.Func]bool) bool {
+	switch function := c.enclosing(n).(type) {
 	case *ast.FuncLit:
-		return p.callOf(function) != nil && p.runsAtStart(function, seen)
+		return c.callOf(function) != nil && c.runsAtStart(function, seen)
 	case *ast.FuncDecl:
-		f := p.function(function.Name)
+		f := c.function(function.Name)
 		if function.Recv != nil { // an interface may call it
 			return false
 		}
@@ -208,20 +208,20 @@ func (p *program) runsAtStart(n ast.Node, seen map[*types.Func]bool) bool {
 			return true
 		}
 		seen[f] = true
-		return len(p.uses[f]) > 0 && all(p.uses[f], func(use *ast.Ident) bool { return p.callOf(use) != nil && p.runsAtStart(use, seen) })
+		return len(c.uses[f]) > 0 && all(c.uses[f], func(use *ast.Ident) bool { return c.callOf(use) != nil && c.runsAtStart(use, seen) })
 	}
 	return true
 }
 
 // isCaptured reports whether a use of a variable is in a closure that outlives the variable's function.
 // Those are the functions of an App with their helpers, and closures that are returned to initialize a global.
-func (p *program) isCaptured(v *types.Var, use ast.Node) bool {
-	for function := p.enclosing(use); function != nil && !declaredIn(v, function); function = p.enclosing(function) {
-		if p.kept[function] {
+func (c *checker) isCaptured(v *types.Var, use ast.Node) bool {
+	for function := c.enclosing(use); function != nil && !declaredIn(v, function); function = c.enclosing(function) {
+		if c.kept[function] {
 			return true
 		}
-		_, isReturned := p.parents[function].(*ast.ReturnStmt)
-		if isReturned && p.runsAtStart(function, map[*types.Func]bool{}) {
+		_, isReturned := c.parents[function].(*ast.ReturnStmt)
+		if isReturned && c.runsAtStart(function, map[*types.Func]bool{}) {
 			return true
 		}
 	}
@@ -229,30 +229,30 @@ func (p *program) isCaptured(v *types.Var, use ast.Node) bool {
 }
 
 // recordKept finds the functions of an App, which get a Context although they were made without one.
-func (p *program) recordKept(n ast.Node) {
+func (c *checker) recordKept(n ast.Node) {
 	literal, ok := n.(*ast.FuncLit)
-	if !ok || !takesContext(p.signature(literal)) {
+	if !ok || !takesContext(c.signature(literal)) {
 		return
 	}
-	if _, user := p.called(p.parents[literal]); !isAnyOf(user, kvledger, "State.View State.Prove Verify") {
-		p.keep(literal)
+	if _, user := c.called(c.parents[literal]); !isAnyOf(user, kvledger, "State.View State.Prove Verify") {
+		c.keep(literal)
 	}
 }
 
 // keep records a closure that lives as long as an App, and so do the closures that it has captured.
-func (p *program) keep(closure *ast.FuncLit) {
-	if p.kept[closure] || p.inBlock(closure) {
+func (c *checker) keep(closure *ast.FuncLit) {
+	if c.kept[closure] || c.inBlock(closure) {
 		return
 	}
-	p.kept[closure] = true
+	c.kept[closure] = true
 	for n := range ast.Preorder(closure) {
 		id, ok := n.(*ast.Ident)
-		if !ok || !has[*types.Signature](p.typeOf(id)) || declaredIn(p.variable(id), closure) {
+		if !ok || !has[*types.Signature](c.typeOf(id)) || declaredIn(c.variable(id), closure) {
 			continue
 		}
-		for _, source := range p.sources(id) {
+		for _, source := range c.sources(id) {
 			if helper, ok := source.(*ast.FuncLit); ok {
-				p.keep(helper)
+				c.keep(helper)
 			}
 		}
 	}

@@ -32,7 +32,6 @@ type program struct {
 	functions map[*types.Func]*ast.FuncDecl
 	methods   map[string][]*types.Func // by name
 	origins   map[*types.Var][]origin
-	kept      map[ast.Node]bool      // closures that live as long as an App
 	pure      map[*types.Func]bool   // the answers so far
 	panics    map[*types.Func]bool   // likewise
 	keySorts  map[*ast.CallExpr]bool // sorts without ties, as the check of the loop before each has found
@@ -55,7 +54,6 @@ func newProgram(home string) *program {
 		functions: map[*types.Func]*ast.FuncDecl{},
 		methods:   map[string][]*types.Func{},
 		origins:   map[*types.Var][]origin{},
-		kept:      map[ast.Node]bool{},
 		pure:      map[*types.Func]bool{},
 		panics:    map[*types.Func]bool{},
 		keySorts:  map[*ast.CallExpr]bool{},
@@ -84,11 +82,6 @@ func (p *program) index() {
 	for _, file := range p.syntax {
 		for n := range ast.Preorder(file) {
 			p.recordOrigins(n)
-		}
-	}
-	for _, file := range p.syntax {
-		for n := range ast.Preorder(file) {
-			p.recordKept(n)
 		}
 	}
 }
