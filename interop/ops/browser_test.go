@@ -52,7 +52,26 @@ func (p tab) shows(selector, pattern string) {
 
 // The tests use only the keyboard, so that all they reach can be reached without a mouse.
 
-func (p tab) click(selector string)      { p.MustElement(selector).MustType(input.Enter) }
+// click presses Enter on an element. It tries again if a refresh replaces that element before the key
+// arrives, as when a table gains a column.
+func (p tab) click(selector string) {
+	p.t.Helper()
+	eventually(p.t, func(c *assert.CollectT) {
+		focused, err := p.Eval(`(s) => {
+			window.hit = false;
+			window.onkeydown = (e) => { window.hit = e.target.matches(s); };
+			document.querySelector(s)?.focus();
+			return document.activeElement.matches(s);
+		}`, selector)
+		require.NoError(c, err)
+		require.True(c, focused.Value.Bool(), "%s has no focus", selector)
+		require.NoError(c, p.Keyboard.Type(input.Enter))
+		hit, err := p.Eval(`() => window.hit`)
+		require.NoError(c, err)
+		require.True(c, hit.Value.Bool(), "the key has missed %s", selector)
+	})
+}
+
 func (p tab) press(label string)         { p.click(fmt.Sprintf("[aria-label=%q]", label)) }
 func (p tab) fill(selector, text string) { p.MustElement(selector).MustSelectAllText().MustInput(text) }
 
