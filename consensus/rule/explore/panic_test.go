@@ -1,6 +1,7 @@
 package explore_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -44,4 +45,13 @@ func TestPanicOfAnInvariantHasItsStateAndBlamesNoRule(t *testing.T) {
 			require.ErrorContains(t, v.Err, "Invariant")
 		}
 	}
+}
+
+func TestMutantThatPanicsIsCountedApart(t *testing.T) {
+	risky := rule.Upon("risky", func(tx *rule.Tx, _ *gadget) bool { return tx.Given("never", false) }, explode)
+	a := explore.Assurance[*gadget]{Worlds: model(gadgets(risky, stage(0, 0, anyTime, nothing)))}
+	var out strings.Builder
+	require.ErrorContains(t, a.Run(t.Context(), &out, ""), `a rule panics after the deletion of "risky/never"`)
+	require.Contains(t, out.String(), "2 conjuncts: 1 killed by a broken promise")
+	require.Contains(t, out.String(), "\n1 make a rule panic")
 }
