@@ -7,7 +7,8 @@
 // [Requests] is a leader's dealings with the host: read barriers, leadership transfers and the reasons
 // for declining. [PerPeer] holds a value for each other member.
 //
-// Declare them in the table's New, and end the table with [Rules]. Packages zab and kraft are examples.
+// Declare them in the table's New, and end the table with [Rules]. Give the host.Spec its reasons
+// with [Listed]. Packages zab and kraft are examples, and docs/guides/write-a-consensus-protocol.md has the steps.
 //
 // # Concurrency
 //
