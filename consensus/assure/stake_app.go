@@ -37,7 +37,7 @@ func (w *stakeWorld) run(ctx context.Context, s Suite, test func(context.Context
 		if s.Configure != nil {
 			s.Configure(node, c)
 		}
-	}}.Run(ctx, test)
+	}}.run(ctx, s.monitor, test)
 }
 
 // membersAfter also lets the first of several offline validators come and go, which renumbers all others.

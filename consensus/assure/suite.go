@@ -8,10 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/harness/verdict"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/scenario"
@@ -39,9 +37,11 @@ type Suite struct {
 	FixedMembers bool
 
 	// MoreNetworks and MoreLatencies add the protocol's own simulations, or replace those of a name.
+	// They take no context, so a cancelled check waits for the one seed of them that is running.
 	MoreNetworks, MoreLatencies Simulations
 
-	stepwise bool // a log whose voters change one at a time
+	stepwise bool     // a log whose voters change one at a time
+	monitor  *monitor // nil outside Check
 }
 
 //go:noinline
@@ -57,6 +57,9 @@ func newSuite(typed host.Protocol, s host.Spec[anyState]) Suite {
 //
 // The last lines list what was covered, and say PASS, FAIL or INCOMPLETE. A check is incomplete if ctx
 // ends, a part is left out, or a search is cut off. Only the first of these is an error.
+//
+// A simulation that takes long prints its seed and its busiest link every five seconds. Another
+// goroutine writes those lines, so a protocol that also writes to w needs a w that is safe for that.
 func (s Suite) Check(ctx context.Context, w io.Writer, o host.CheckOptions) error {
 	switch {
 	case s.Protocol == nil:
@@ -71,6 +74,7 @@ func (s Suite) Check(ctx context.Context, w io.Writer, o host.CheckOptions) erro
 		return fmt.Errorf("%w: there is no network %q; the networks are %q", ErrSpec, o.Network, inOrder(s.Networks()))
 	}
 	ctx, record := verdict.Collect(ctx)
+	s.monitor = newMonitor(ctx)
 	err := s.check(ctx, w, o)
 	printVerdict(ctx, w, record, err)
 	return err
@@ -79,18 +83,18 @@ func (s Suite) Check(ctx context.Context, w io.Writer, o host.CheckOptions) erro
 func (s Suite) check(ctx context.Context, w io.Writer, o host.CheckOptions) error {
 	if o.Network != "" {
 		verdict.Note(ctx, verdict.Skipped, "latencies, the other networks and the models")
-		return checkNetworks(ctx, w, Simulations{o.Network: s.Networks()[o.Network]}, o)
+		return s.checkNetworks(ctx, w, Simulations{o.Network: s.Networks()[o.Network]}, o)
 	}
 	if latencies := s.Latencies(); o.Shard == 0 && len(latencies) > 0 {
 		fmt.Fprintln(w, "Latencies in message delays, exactly those of the theory:")
-		if err := simulate(ctx, w, latencies, host.CheckOptions{Seeds: 1}); err != nil {
+		if err := s.monitor.simulate(ctx, w, latencies, host.CheckOptions{Seeds: 1}); err != nil {
 			return err
 		}
 	}
 	if err := s.checkRates(ctx, w, o); err != nil {
 		return err
 	}
-	if err := checkNetworks(ctx, w, s.Networks(), o); err != nil {
+	if err := s.checkNetworks(ctx, w, s.Networks(), o); err != nil {
 		return err
 	}
 	if s.Rules == nil || o.Shard > 0 {
@@ -102,7 +106,7 @@ func (s Suite) check(ctx context.Context, w io.Writer, o host.CheckOptions) erro
 	return s.Rules(ctx, w, o)
 }
 
-func checkNetworks(ctx context.Context, w io.Writer, runs Simulations, o host.CheckOptions) error {
+func (s Suite) checkNetworks(ctx context.Context, w io.Writer, runs Simulations, o host.CheckOptions) error {
 	if shardSeeds(o) == 0 {
 		fmt.Fprint(w, "Networks in trouble are skipped. ")
 		verdict.Note(ctx, verdict.Skipped, "the networks")
@@ -112,7 +116,7 @@ func checkNetworks(ctx context.Context, w io.Writer, runs Simulations, o host.Ch
 		verdict.Note(ctx, verdict.Skipped, "the seeds of the other shards")
 	}
 	fmt.Fprintf(w, "Networks in trouble, %d seeds each, always safe, and live once healed; the faults that came about:\n", shardSeeds(o))
-	return simulate(ctx, w, runs, o)
+	return s.monitor.simulate(ctx, w, runs, o)
 }
 
 func shardSeeds(o host.CheckOptions) int {
@@ -129,21 +133,11 @@ func inOrder(runs Simulations) (names []string) {
 	return names
 }
 
-const progressInterval = 5 * time.Second
-
 // simulate runs the shard's seeds of each simulation, and prints how often each fault occurred.
-func simulate(ctx context.Context, w io.Writer, runs Simulations, o host.CheckOptions) error {
+func (m *monitor) simulate(ctx context.Context, w io.Writer, runs Simulations, o host.CheckOptions) error {
 	for _, name := range inOrder(runs) {
-		faults, err := scenario.Seeds(func(yield func(uint64) bool) {
-			printed := env.Now(ctx)
-			for seed := uint64(o.Shard); seed < uint64(o.Seeds) && ctx.Err() == nil && yield(seed); seed += uint64(max(o.Shards, 1)) {
-				if now := env.Now(ctx); now.Sub(printed) >= progressInterval {
-					fmt.Fprintf(w, "... at seed %d of %d: %s\n", seed, o.Seeds, name)
-					printed = now
-				}
-			}
-		}, runs[name])
-		if err = cmp.Or(err, ctx.Err()); err != nil {
+		faults, err := m.runSeeds(ctx, w, name, runs[name], o)
+		if err != nil {
 			return fmt.Errorf("assure: %s: %w", name, err)
 		}
 		verdict.Note(ctx, verdict.Simulated, fmt.Sprintf("%s (seeds: %d)", name, shardSeeds(o)))
@@ -154,4 +148,25 @@ func simulate(ctx context.Context, w io.Writer, runs Simulations, o host.CheckOp
 		fmt.Fprintln(w, strings.TrimRight(line, " "))
 	}
 	return nil
+}
+
+// runSeeds returns the faults of the shard's seeds of one simulation, and the first failure.
+func (m *monitor) runSeeds(ctx context.Context, w io.Writer, name string, run func(uint64) *sim.Report, o host.CheckOptions) (map[string]int, error) {
+	seeds := func(yield func(uint64) bool) {
+		for seed := uint64(o.Shard); seed < uint64(o.Seeds) && ctx.Err() == nil; seed += uint64(max(o.Shards, 1)) {
+			m.begin(seed)
+			if !yield(seed) {
+				return
+			}
+		}
+	}
+	var faults map[string]int
+	var finding error
+	m.begin(uint64(o.Shard))
+	err := m.during(ctx, w, name, o.Seeds, func() { faults, finding = scenario.Seeds(seeds, run) })
+	// A run that was cut short differs from its repetition, or from its control. That is no finding.
+	if m.interrupted(ctx) {
+		return nil, ctx.Err()
+	}
+	return faults, cmp.Or(finding, ctx.Err(), err)
 }

@@ -30,7 +30,8 @@ func (s Suite) logSystem(ctx context.Context, c *campaign.Cluster) campaign.Syst
 	if c.Faults.Has(campaign.SparseTopology) && c.Faults.Has(campaign.Reconfigurations) {
 		l.sessions = false // the plan counts on non-members to relay, which their sessions refuse
 	}
-	return l.connect(logcampaign.New(ctx, c, logcampaign.Adapter{New: l.start, Declined: replog.ErrDeclined, Connected: l.sessions}))
+	adapter := logcampaign.Adapter{New: l.start, Declined: replog.ErrDeclined, Connected: l.sessions, Carried: s.monitor.sent}
+	return l.connect(logcampaign.New(ctx, c, adapter))
 }
 
 func (s *logSystem) start(in campaign.Incarnation, o logcampaign.Options, m *logcampaign.Machine) (logcampaign.Replica, error) {
@@ -99,6 +100,7 @@ func (r logReplica) ask(ctx context.Context, source consensus.ID, request []byte
 	}
 	answer, err := s.replicas[node].ServeSnapshot(ctx, ID(r.node), request)
 	s.Sent(len(answer))
+	s.suite.monitor.sent(node, r.node, len(answer))
 	return answer, err
 }
 

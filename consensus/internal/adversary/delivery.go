@@ -260,10 +260,24 @@ func (w *network) deliver(ctx context.Context, due []delivery) {
 		}
 	}
 	for _, d := range due {
+		w.count(d)
 		if d.fact != nil {
 			d.fact.received |= 1 << d.to.number
 		}
 	}
+}
+
+// count reports a delivery to Subject.Carried. A body that a node has asked for names no other sender,
+// and so belongs to no link.
+func (c *cluster) count(d delivery) {
+	if c.Carried == nil || d.from == d.to {
+		return
+	}
+	bytes := len(d.decision) + len(d.direct)
+	if d.fact != nil {
+		bytes += len(d.fact.raw)
+	}
+	c.Carried(d.from.member, d.to.member, bytes)
 }
 
 func (w *network) hand(tx *stm.Tx, d delivery) error {

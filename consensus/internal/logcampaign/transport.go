@@ -14,6 +14,7 @@ type transport struct {
 	cluster *campaign.Cluster
 	network *campaign.Network[envelope]
 	random  *rand.Rand
+	carried func(from, to, bytes int) // may be nil
 
 	unreliable bool // some messages are also lost, duplicated or reordered
 }
@@ -23,8 +24,8 @@ type envelope struct {
 	raw      []byte
 }
 
-func newTransport(c *campaign.Cluster, r *rand.Rand) *transport {
-	return &transport{c, campaign.NewNetwork[envelope](c), r, c.Faults.Has(campaign.Partitions) && r.IntN(4) == 0}
+func newTransport(c *campaign.Cluster, r *rand.Rand, carried func(from, to, bytes int)) *transport {
+	return &transport{c, campaign.NewNetwork[envelope](c), r, carried, c.Faults.Has(campaign.Partitions) && r.IntN(4) == 0}
 }
 
 func (t *transport) send(ctx context.Context, sv *Machine) error {
@@ -115,6 +116,9 @@ func (t *transport) receive(ctx context.Context, sv *Machine) error {
 func (t *transport) deliver(ctx context.Context, sv *Machine, e envelope) error {
 	if e.to != sv.node {
 		return t.forward(ctx, sv.node, e)
+	}
+	if t.carried != nil {
+		t.carried(e.from, e.to, len(e.raw))
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error { return sv.replica.Deliver(tx, e.from, e.raw) })
 }
