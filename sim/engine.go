@@ -80,6 +80,7 @@ type engine struct {
 	bubble     bool   // of testing/synctest
 	coroutines int
 	watch
+	supervision
 }
 
 // epochSeconds is the start of virtual time: 2030-01-01 00:00:00 UTC.

@@ -66,6 +66,7 @@ func Run(seed uint64, scenario func(ctx context.Context) error, opts ...Option) 
 		stepsMax: 1_000_000,
 		watch:    watch{limit: stuckAfter},
 	}
+	e.supervision = newSupervision()
 	for _, o := range opts {
 		o(e)
 	}

@@ -67,6 +67,9 @@ func (e *engine) beginStep(i int) *Task {
 	if e.steps%beatEvery == 0 {
 		e.beat.Add(1)
 	}
+	if e.supervisor != nil && e.err == nil {
+		e.fail(e.consult(e.steps))
+	}
 	e.openStep(t)
 	return t
 }

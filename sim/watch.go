@@ -44,15 +44,20 @@ func (e *engine) wait(done <-chan any) error {
 }
 
 func (e *engine) waitFor(done <-chan any) (broken any, over bool) {
-	if e.limit <= 0 {
-		return <-done, true
+	var expired <-chan time.Time
+	if e.limit > 0 {
+		t := seam.NewTimer(e.limit)
+		defer t.Stop()
+		expired = t.C
 	}
-	t := seam.NewTimer(e.limit)
-	defer t.Stop()
 	select {
 	case broken = <-done:
 		return broken, true
-	case <-t.C:
+	case <-e.visits:
+		e.visit()
+		e.beat.Add(1) // a slow visit is not the run's fault
+		return nil, false
+	case <-expired:
 		return nil, false
 	}
 }

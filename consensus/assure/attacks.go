@@ -25,7 +25,6 @@ func attackOrder() []string { return []string{"proofs", "quorums", "leaders", "s
 // attacks returns the simulations of package adversary that apply to the protocol.
 func (s Suite) attacks(traits host.Traits) Simulations {
 	subject := adversary.Subject{Protocol: s.Protocol, FixedMembers: s.FixedMembers, Configure: s.Configure,
-		Began: s.monitor.attach, Carried: s.monitor.sent,
 		Identity: func(member int, start time.Time) host.Config { return baseConfig(member, 0, start) }}
 	if traits.Log {
 		return Simulations{"adversary": batch(attackRunsMax, 2*attackStepsMax, subject.Terms)} // its steps are cheaper

@@ -23,7 +23,7 @@ func (s Suite) Latencies() Simulations {
 	for n := 4; n <= 7 && s.Delays > 0; n++ {
 		c := Cluster{Protocol: s.Protocol, Members: n, Configure: s.Configure}
 		all[fmt.Sprintf("%d validators: %d for a decision", n, s.Delays)] = func(seed uint64) *sim.Report {
-			return sim.Run(seed, func(ctx context.Context) error { return c.run(ctx, s.monitor, s.measure) })
+			return sim.Run(seed, func(ctx context.Context) error { return c.Run(ctx, s.measure) })
 		}
 	}
 	maps.Copy(all, s.MoreLatencies)

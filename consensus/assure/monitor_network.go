@@ -4,12 +4,14 @@ import (
 	"context"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/supervise"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim/simnet"
 )
 
-// network returns a node's network, whose streams report to the monitor if there is one.
-func (m *monitor) network(at *simnet.Node, node int) host.Network {
+// counted returns a node's network, whose streams report to the monitor if there is one.
+func counted(ctx context.Context, at *simnet.Node, node int) host.Network {
+	m := supervise.Of(ctx)
 	if m == nil {
 		return at
 	}
@@ -19,13 +21,13 @@ func (m *monitor) network(at *simnet.Node, node int) host.Network {
 // countedNode and countedStream embed the concrete types, so that sessions still find their optional methods.
 type countedNode struct {
 	*simnet.Node
-	monitor *monitor
+	monitor supervise.Supervisor
 	number  int
 }
 
 type countedStream struct {
 	*simnet.Stream
-	monitor  *monitor
+	monitor  supervise.Supervisor
 	from, to int
 }
 
@@ -52,6 +54,6 @@ func (n countedNode) count(s p2p.Stream, peer p2p.PeerID) p2p.Stream {
 
 func (s *countedStream) Write(p []byte) (int, error) {
 	n, err := s.Stream.Write(p)
-	s.monitor.sent(s.from, s.to, n)
+	s.monitor.Carried(s.from, s.to, n)
 	return n, err
 }

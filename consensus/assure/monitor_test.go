@@ -16,7 +16,10 @@ import (
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/seam"
+	"github.com/synodkit/synod/internal/supervise"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/store"
 )
@@ -87,7 +90,25 @@ func TestCancelledRepetitionIsNoFinding(t *testing.T) {
 	requireStops(t, s, "delays", first.writes+5)
 }
 
-func TestFindingOfAnotherSimulationOutlastsCancellation(t *testing.T) {
+func TestCancelledCheckStopsAProtocolsOwnSimulation(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var slept int
+	sleeper := func(ctx context.Context) error {
+		cancel()
+		for slept < 100 && env.Sleep(ctx, time.Second) == nil {
+			slept++
+		}
+		return nil
+	}
+	own := func(seed uint64) *sim.Report { return sim.Run(seed, sleeper) }
+	s := Suite{Protocol: raft.Protocol(), MoreNetworks: Simulations{"own": own}}
+	require.ErrorIs(t, s.Check(ctx, io.Discard, host.CheckOptions{Seeds: 1, Network: "own"}), context.Canceled)
+	require.Less(t, slept, 3)
+	require.NoError(t, own(0).Err, "a run after the check")
+}
+
+func TestFindingOfAWholeRunOutlastsCancellation(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	s := Suite{Protocol: raft.Protocol(), MoreNetworks: Simulations{"own": func(uint64) *sim.Report {
@@ -97,10 +118,15 @@ func TestFindingOfAnotherSimulationOutlastsCancellation(t *testing.T) {
 	require.ErrorIs(t, s.Check(ctx, io.Discard, host.CheckOptions{Seeds: 1, Network: "own"}), io.EOF)
 }
 
+// monitored runs a seed as a check does, and also returns its busiest link.
+func monitored(t *testing.T, run func(uint64) *sim.Report, seed uint64) (report *sim.Report, link string) {
+	m := newMonitor(t.Context(), io.Discard, "", 1)
+	supervise.During(m, func() { report = run(seed) })
+	return report, m.busiestLink()
+}
+
 func TestMonitorChangesNoRun(t *testing.T) {
 	for protocol, plain := range bothKinds() {
-		monitored := plain
-		monitored.monitor = newMonitor(t.Context())
 		names := []string{"delays", "quorums"}
 		if long.Wide() {
 			names = append(names, "adversary", "everything", "twins", "slow links", "stake: inclusion")
@@ -110,9 +136,9 @@ func TestMonitorChangesNoRun(t *testing.T) {
 			if run == nil {
 				continue
 			}
-			monitored.monitor.begin(1)
-			require.Equal(t, run(1), allSimulations(monitored)[name](1), "%s: %s", protocol, name)
-			require.NotEmpty(t, monitored.monitor.current.Load().busiestLink(), "%s: %s", protocol, name)
+			report, link := monitored(t, run, 1)
+			require.Equal(t, run(1), report, "%s: %s", protocol, name)
+			require.NotEmpty(t, link, "%s: %s", protocol, name)
 		}
 	}
 }
@@ -138,13 +164,13 @@ func noisy() host.Protocol {
 }
 
 func TestBusiestLinkOnEveryTransport(t *testing.T) {
-	s := Suite{Protocol: noisy(), Delays: 2, FixedMembers: true, monitor: newMonitor(t.Context())}
+	s := Suite{Protocol: noisy(), Delays: 2, FixedMembers: true}
 	// A campaign of a log draws whether it uses sessions. These seeds have both kinds.
 	for name, seeds := range map[string]uint64{"adversary": 1, "delays": 6, inOrder(s.Latencies())[0]: 1} {
 		for seed := range seeds {
-			s.monitor.begin(seed)
-			require.Error(t, allSimulations(s)[name](seed).Err)
-			require.Contains(t, s.monitor.current.Load().busiestLink(), "from node 2 to node 1,", "%s, seed %d", name, seed)
+			report, link := monitored(t, allSimulations(s)[name], seed)
+			require.Error(t, report.Err)
+			require.Contains(t, link, "from node 2 to node 1,", "%s, seed %d", name, seed)
 		}
 	}
 }
@@ -152,12 +178,14 @@ func TestBusiestLinkOnEveryTransport(t *testing.T) {
 // cancellingWriter keeps the first line that names the noisy link, and then cancels the check.
 type cancellingWriter struct {
 	line   string
+	writer string // the number of its goroutine
 	cancel func()
 }
 
 func (w *cancellingWriter) Write(line []byte) (int, error) {
 	if w.line == "" && strings.Contains(string(line), "from node 2 to node 1,") {
 		w.line = string(line)
+		w.writer = seam.GoroutineID()
 		w.cancel()
 	}
 	return len(line), nil
@@ -166,17 +194,25 @@ func (w *cancellingWriter) Write(line []byte) (int, error) {
 func TestSlowSeedPrintsItsBusiestLink(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	s := Suite{Protocol: noisy(), FixedMembers: true, monitor: newMonitor(ctx)}
-	s.monitor.interval = time.Millisecond
-	const runsMax = 10_000 // far more than the line takes to appear
-	slow := func(seed uint64) (report *sim.Report) {
-		for runs := 0; runs < runsMax && ctx.Err() == nil; runs++ {
-			report = s.Networks()["adversary"](seed)
-		}
-		return report
-	}
 	out := &cancellingWriter{cancel: cancel}
-	err := s.monitor.simulate(ctx, out, Simulations{"slow": slow}, host.CheckOptions{Seeds: 4, Shard: 3, Shards: 4})
+	m := newMonitor(ctx, out, "slow", 4)
+	m.interval = 0
+	s := Suite{Protocol: noisy(), FixedMembers: true}
+	_, err := runSeeds(ctx, m, s.Networks()["adversary"], host.CheckOptions{Seeds: 4, Shard: 3, Shards: 4})
 	require.ErrorIs(t, err, context.Canceled)
 	require.Regexp(t, `^\.\.\. at seed 3 of 4: slow; the busiest link, from node 2 to node 1, has carried \d+ of \d+ bytes\n$`, out.line)
+	require.Equal(t, seam.GoroutineID(), out.writer, "a writer need not be safe for concurrent use")
+}
+
+func TestEachSeedCountsItsOwnBytes(t *testing.T) {
+	var out strings.Builder
+	m := newMonitor(t.Context(), &out, "own", 2)
+	m.interval = 0
+	run := func(seed uint64) *sim.Report {
+		m.Carried(int(seed), 2, 10)
+		return &sim.Report{}
+	}
+	_, err := runSeeds(t.Context(), m, run, host.CheckOptions{Seeds: 2})
+	require.NoError(t, err)
+	require.Contains(t, out.String(), "seed 1 of 2: own; the busiest link, from node 1 to node 2, has carried 10 of 10 bytes")
 }

@@ -111,7 +111,6 @@ type stage struct {
 }
 
 func (s Suite) newStage(ctx context.Context, c *campaign.Cluster) *stage {
-	s.monitor.attach(ctx)
 	return &stage{Cluster: c, suite: s, began: env.Now(ctx),
 		net: simnet.New(simnet.Config{Latency: c.Latency, Jitter: c.Latency, BytesPerSecond: c.BytesPerSecond, IdleTimeout: 10 * timeout})}
 }
@@ -142,7 +141,7 @@ func (s *stage) serve(ctx context.Context, node int, r *host.Replica) error {
 			peers &^= 1 << peer
 		}
 	}
-	return serve(ctx, s.net, s.suite.monitor, node, peers, r, s.blame(node))
+	return serve(ctx, s.net, node, peers, r, s.blame(node))
 }
 
 func (s *stage) blame(by int) func(context.Context, string, error) {
@@ -156,13 +155,13 @@ func (s *stage) blame(by int) func(context.Context, string, error) {
 }
 
 // serve runs a replica and its sessions.
-func serve(ctx context.Context, net *simnet.Net, m *monitor, node int, peers campaign.Set, r *host.Replica, blame func(context.Context, string, error)) error {
+func serve(ctx context.Context, net *simnet.Net, node int, peers campaign.Set, r *host.Replica, blame func(context.Context, string, error)) error {
 	at, err := net.Join(ctx, address(node), simnet.NodeConfig{AcceptMax: 1024})
 	if err != nil {
 		return err
 	}
 	dial := each(peers.List(), func(i int) string { return string(address(i)) })
-	router := host.NewRouter(host.RouterConfig{Network: m.network(at, node), Dial: func(*stm.Tx) []string { return dial },
+	router := host.NewRouter(host.RouterConfig{Network: counted(ctx, at, node), Dial: func(*stm.Tx) []string { return dial },
 		Report: func(ctx context.Context, peer string, err error) {
 			if v, ok := errors.AsType[*p2p.Violation](err); ok && v.Kind != p2p.Timeout && v.Kind != p2p.Stalled && !errors.Is(v, p2p.ErrUnproven) {
 				blame(ctx, peer, v)

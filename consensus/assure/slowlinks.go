@@ -92,7 +92,7 @@ func (w slowNetwork) run(s Suite, seed uint64, pace consensus.Pacemaker, judge f
 		measured, waits = 2*slowHeights, 3
 	}
 	return sim.Run(seed, func(ctx context.Context) error {
-		return cluster.run(ctx, s.monitor, func(ctx context.Context, n *Network) error {
+		return cluster.Run(ctx, func(ctx context.Context, n *Network) error {
 			var began time.Time
 			err := n.Throttle(ctx, w.BytesPerSecond)
 			for height := uint64(1); height <= slowHeights+measured && err == nil; height++ {

@@ -37,7 +37,7 @@ func (w *stakeWorld) run(ctx context.Context, s Suite, test func(context.Context
 		if s.Configure != nil {
 			s.Configure(node, c)
 		}
-	}}.run(ctx, s.monitor, test)
+	}}.Run(ctx, test)
 }
 
 // membersAfter also lets the first of several offline validators come and go, which renumbers all others.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/harness/verdict"
+	"github.com/synodkit/synod/internal/supervise"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/scenario"
 )
@@ -37,11 +38,9 @@ type Suite struct {
 	FixedMembers bool
 
 	// MoreNetworks and MoreLatencies add the protocol's own simulations, or replace those of a name.
-	// They take no context, so a cancelled check waits for the one seed of them that is running.
 	MoreNetworks, MoreLatencies Simulations
 
-	stepwise bool     // a log whose voters change one at a time
-	monitor  *monitor // nil outside Check
+	stepwise bool // a log whose voters change one at a time
 }
 
 //go:noinline
@@ -58,8 +57,7 @@ func newSuite(typed host.Protocol, s host.Spec[anyState]) Suite {
 // The last lines list what was covered, and say PASS, FAIL or INCOMPLETE. A check is incomplete if ctx
 // ends, a part is left out, or a search is cut off. Only the first of these is an error.
 //
-// A simulation that takes long prints its seed and its busiest link every five seconds. Another
-// goroutine writes those lines, so a protocol that also writes to w needs a w that is safe for that.
+// A simulation that takes long prints its seed and its busiest link every five seconds.
 func (s Suite) Check(ctx context.Context, w io.Writer, o host.CheckOptions) error {
 	switch {
 	case s.Protocol == nil:
@@ -74,7 +72,6 @@ func (s Suite) Check(ctx context.Context, w io.Writer, o host.CheckOptions) erro
 		return fmt.Errorf("%w: there is no network %q; the networks are %q", ErrSpec, o.Network, inOrder(s.Networks()))
 	}
 	ctx, record := verdict.Collect(ctx)
-	s.monitor = newMonitor(ctx)
 	err := s.check(ctx, w, o)
 	printVerdict(ctx, w, record, err)
 	return err
@@ -83,18 +80,18 @@ func (s Suite) Check(ctx context.Context, w io.Writer, o host.CheckOptions) erro
 func (s Suite) check(ctx context.Context, w io.Writer, o host.CheckOptions) error {
 	if o.Network != "" {
 		verdict.Note(ctx, verdict.Skipped, "latencies, the other networks and the models")
-		return s.checkNetworks(ctx, w, Simulations{o.Network: s.Networks()[o.Network]}, o)
+		return checkNetworks(ctx, w, Simulations{o.Network: s.Networks()[o.Network]}, o)
 	}
 	if latencies := s.Latencies(); o.Shard == 0 && len(latencies) > 0 {
 		fmt.Fprintln(w, "Latencies in message delays, exactly those of the theory:")
-		if err := s.monitor.simulate(ctx, w, latencies, host.CheckOptions{Seeds: 1}); err != nil {
+		if err := simulate(ctx, w, latencies, host.CheckOptions{Seeds: 1}); err != nil {
 			return err
 		}
 	}
 	if err := s.checkRates(ctx, w, o); err != nil {
 		return err
 	}
-	if err := s.checkNetworks(ctx, w, s.Networks(), o); err != nil {
+	if err := checkNetworks(ctx, w, s.Networks(), o); err != nil {
 		return err
 	}
 	if s.Rules == nil || o.Shard > 0 {
@@ -106,7 +103,7 @@ func (s Suite) check(ctx context.Context, w io.Writer, o host.CheckOptions) erro
 	return s.Rules(ctx, w, o)
 }
 
-func (s Suite) checkNetworks(ctx context.Context, w io.Writer, runs Simulations, o host.CheckOptions) error {
+func checkNetworks(ctx context.Context, w io.Writer, runs Simulations, o host.CheckOptions) error {
 	if shardSeeds(o) == 0 {
 		fmt.Fprint(w, "Networks in trouble are skipped. ")
 		verdict.Note(ctx, verdict.Skipped, "the networks")
@@ -116,7 +113,7 @@ func (s Suite) checkNetworks(ctx context.Context, w io.Writer, runs Simulations,
 		verdict.Note(ctx, verdict.Skipped, "the seeds of the other shards")
 	}
 	fmt.Fprintf(w, "Networks in trouble, %d seeds each, always safe, and live once healed; the faults that came about:\n", shardSeeds(o))
-	return s.monitor.simulate(ctx, w, runs, o)
+	return simulate(ctx, w, runs, o)
 }
 
 func shardSeeds(o host.CheckOptions) int {
@@ -134,9 +131,9 @@ func inOrder(runs Simulations) (names []string) {
 }
 
 // simulate runs the shard's seeds of each simulation, and prints how often each fault occurred.
-func (m *monitor) simulate(ctx context.Context, w io.Writer, runs Simulations, o host.CheckOptions) error {
+func simulate(ctx context.Context, w io.Writer, runs Simulations, o host.CheckOptions) error {
 	for _, name := range inOrder(runs) {
-		faults, err := m.runSeeds(ctx, w, name, runs[name], o)
+		faults, err := runSeeds(ctx, newMonitor(ctx, w, name, o.Seeds), runs[name], o)
 		if err != nil {
 			return fmt.Errorf("assure: %s: %w", name, err)
 		}
@@ -151,22 +148,22 @@ func (m *monitor) simulate(ctx context.Context, w io.Writer, runs Simulations, o
 }
 
 // runSeeds returns the faults of the shard's seeds of one simulation, and the first failure.
-func (m *monitor) runSeeds(ctx context.Context, w io.Writer, name string, run func(uint64) *sim.Report, o host.CheckOptions) (map[string]int, error) {
+func runSeeds(ctx context.Context, m *monitor, run func(uint64) *sim.Report, o host.CheckOptions) (map[string]int, error) {
 	seeds := func(yield func(uint64) bool) {
 		for seed := uint64(o.Shard); seed < uint64(o.Seeds) && ctx.Err() == nil; seed += uint64(max(o.Shards, 1)) {
 			m.begin(seed)
 			if !yield(seed) {
 				return
 			}
+			m.Visit() // a seed need not call sim.Run
 		}
 	}
 	var faults map[string]int
 	var finding error
-	m.begin(uint64(o.Shard))
-	err := m.during(ctx, w, name, o.Seeds, func() { faults, finding = scenario.Seeds(seeds, run) })
+	supervise.During(m, func() { faults, finding = scenario.Seeds(seeds, run) })
 	// A run that was cut short differs from its repetition, or from its control. That is no finding.
-	if m.interrupted(ctx) {
+	if m.interrupted {
 		return nil, ctx.Err()
 	}
-	return faults, cmp.Or(finding, ctx.Err(), err)
+	return faults, cmp.Or(finding, ctx.Err())
 }

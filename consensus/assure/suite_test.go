@@ -24,9 +24,9 @@ func TestSimulateCountsFaultsAndNamesTheSeed(t *testing.T) {
 		},
 	}
 	var out strings.Builder
-	require.NoError(t, newMonitor(t.Context()).simulate(t.Context(), &out, runs, host.CheckOptions{Seeds: 2}))
+	require.NoError(t, simulate(t.Context(), &out, runs, host.CheckOptions{Seeds: 2}))
 	require.Equal(t, "  a                         fault 2\n  b\n", out.String())
-	err := newMonitor(t.Context()).simulate(t.Context(), &out, runs, host.CheckOptions{Seeds: 3})
+	err := simulate(t.Context(), &out, runs, host.CheckOptions{Seeds: 3})
 	require.ErrorIs(t, err, io.EOF)
 	require.ErrorContains(t, err, "b: seed 2")
 }

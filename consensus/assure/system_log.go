@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus/internal/logcampaign"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/harness/campaign"
+	"github.com/synodkit/synod/internal/supervise"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -30,8 +31,7 @@ func (s Suite) logSystem(ctx context.Context, c *campaign.Cluster) campaign.Syst
 	if c.Faults.Has(campaign.SparseTopology) && c.Faults.Has(campaign.Reconfigurations) {
 		l.sessions = false // the plan counts on non-members to relay, which their sessions refuse
 	}
-	adapter := logcampaign.Adapter{New: l.start, Declined: replog.ErrDeclined, Connected: l.sessions, Carried: s.monitor.sent}
-	return l.connect(logcampaign.New(ctx, c, adapter))
+	return l.connect(logcampaign.New(ctx, c, logcampaign.Adapter{New: l.start, Declined: replog.ErrDeclined, Connected: l.sessions}))
 }
 
 func (s *logSystem) start(in campaign.Incarnation, o logcampaign.Options, m *logcampaign.Machine) (logcampaign.Replica, error) {
@@ -100,7 +100,7 @@ func (r logReplica) ask(ctx context.Context, source consensus.ID, request []byte
 	}
 	answer, err := s.replicas[node].ServeSnapshot(ctx, ID(r.node), request)
 	s.Sent(len(answer))
-	s.suite.monitor.sent(node, r.node, len(answer))
+	supervise.Carried(ctx, node, r.node, len(answer))
 	return answer, err
 }
 

@@ -47,12 +47,6 @@ type Subject struct {
 
 	// Configure, if set, may change the rest of a configuration. Members stay as the run has drawn them.
 	Configure func(member int, c *host.Config)
-
-	// Began, if set, is called in each run before anything else.
-	Began func(ctx context.Context)
-
-	// Carried, if set, is told the size of each delivery. A twin counts as its member.
-	Carried func(from, to, bytes int)
 }
 
 type role int
@@ -118,9 +112,6 @@ type event struct {
 // simulate runs a script, which reports through cluster.fail.
 func (s Subject) simulate(seed uint64, script func(context.Context, *cluster)) *sim.Report {
 	return sim.Run(seed, func(ctx context.Context) error {
-		if s.Began != nil {
-			s.Began(ctx)
-		}
 		c := &cluster{Subject: s, rand: rand.New(rand.NewPCG(seed, 0x616476)), began: env.Now(ctx), values: map[uint64]decided{}}
 		_, c.traits = s.Protocol.Describe()
 		script(ctx, c)

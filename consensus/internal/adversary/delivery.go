@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/harness/campaign"
+	"github.com/synodkit/synod/internal/supervise"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -260,24 +261,24 @@ func (w *network) deliver(ctx context.Context, due []delivery) {
 		}
 	}
 	for _, d := range due {
-		w.count(d)
+		d.count(ctx)
 		if d.fact != nil {
 			d.fact.received |= 1 << d.to.number
 		}
 	}
 }
 
-// count reports a delivery to Subject.Carried. A body that a node has asked for names no other sender,
+// count reports a delivery to the run's supervisor. A body that a node has asked for names no other sender,
 // and so belongs to no link.
-func (c *cluster) count(d delivery) {
-	if c.Carried == nil || d.from == d.to {
+func (d delivery) count(ctx context.Context) {
+	if d.from == d.to {
 		return
 	}
 	bytes := len(d.decision) + len(d.direct)
 	if d.fact != nil {
 		bytes += len(d.fact.raw)
 	}
-	c.Carried(d.from.member, d.to.member, bytes)
+	supervise.Carried(ctx, d.from.member, d.to.member, bytes)
 }
 
 func (w *network) hand(tx *stm.Tx, d delivery) error {

@@ -38,9 +38,6 @@ type Adapter struct {
 	New       func(campaign.Incarnation, Options, *Machine) (Replica, error)
 	Declined  error // what Propose returns for a command without effect
 	Connected bool  // Run brings its own transport
-
-	// Carried, if set, is told the size of each message that the campaign's transport delivers.
-	Carried func(from, to, bytes int)
 }
 
 // Campaign returns the general campaign. It leaves out twins, which a log does not tolerate.

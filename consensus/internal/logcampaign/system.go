@@ -38,7 +38,7 @@ type system struct {
 func New(ctx context.Context, c *campaign.Cluster, a Adapter) campaign.System {
 	random := rand.New(rand.NewPCG(env.Rand(ctx).Uint64(), 0))
 	s := &system{
-		cluster: c, transport: newTransport(c, random, a.Carried), options: drawOptions(random), adapter: a,
+		cluster: c, transport: newTransport(c, random), options: drawOptions(random), adapter: a,
 		outcomes: map[int]uint64{},
 		serial:   random.IntN(2) == 0, transfers: random.IntN(4) == 0, interrupts: 3 * random.IntN(2),
 	}

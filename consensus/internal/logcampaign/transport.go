@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/synodkit/synod/internal/harness/campaign"
+	"github.com/synodkit/synod/internal/supervise"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -14,7 +15,6 @@ type transport struct {
 	cluster *campaign.Cluster
 	network *campaign.Network[envelope]
 	random  *rand.Rand
-	carried func(from, to, bytes int) // may be nil
 
 	unreliable bool // some messages are also lost, duplicated or reordered
 }
@@ -24,8 +24,8 @@ type envelope struct {
 	raw      []byte
 }
 
-func newTransport(c *campaign.Cluster, r *rand.Rand, carried func(from, to, bytes int)) *transport {
-	return &transport{c, campaign.NewNetwork[envelope](c), r, carried, c.Faults.Has(campaign.Partitions) && r.IntN(4) == 0}
+func newTransport(c *campaign.Cluster, r *rand.Rand) *transport {
+	return &transport{c, campaign.NewNetwork[envelope](c), r, c.Faults.Has(campaign.Partitions) && r.IntN(4) == 0}
 }
 
 func (t *transport) send(ctx context.Context, sv *Machine) error {
@@ -117,8 +117,6 @@ func (t *transport) deliver(ctx context.Context, sv *Machine, e envelope) error 
 	if e.to != sv.node {
 		return t.forward(ctx, sv.node, e)
 	}
-	if t.carried != nil {
-		t.carried(e.from, e.to, len(e.raw))
-	}
+	supervise.Carried(ctx, e.from, e.to, len(e.raw))
 	return stm.Do(ctx, func(tx *stm.Tx) error { return sv.replica.Deliver(tx, e.from, e.raw) })
 }
