@@ -43,6 +43,7 @@ type Step struct {
 type Message struct {
 	From, To string // nodes, as the net calls them; "" if it has no names
 	Text     string
+	Detail   string // Text with the contents, as reports show it; "" if Text is all that is known
 	Sent     int    // a Step
 	Got      int    // the Step that has read the last of it; -1 if none has
 	Lost     string // why nobody will ever read it, if that is known

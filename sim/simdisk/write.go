@@ -44,6 +44,7 @@ func (h *handle) Apply(ctx context.Context, b *store.Batch, d store.Durability) 
 	if err != nil {
 		return nil, err
 	}
+	noteWrite(ctx, x)
 	if begins {
 		h.write()
 	}

@@ -17,7 +17,7 @@ func (w *world) letter(from, to p2p.PeerID, data []byte, copies int) *letter {
 	if w.record == nil {
 		return nil
 	}
-	l := &letter{w.record, record.Message{From: string(from), To: string(to), Text: said(data)}, copies}
+	l := &letter{w.record, record.Message{From: string(from), To: string(to), Text: said(data), Detail: rawDetail(data)}, copies}
 	if copies == 0 {
 		l.Lost = "lost by chance"
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/synodkit/synod/internal/show"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim/record"
 	"github.com/synodkit/synod/stm"
@@ -13,7 +14,7 @@ import (
 // can: the write succeeds, and the connection breaks before the data arrives. It does nothing if
 // the nodes are not connected.
 func (n *Net) LoseNext(ctx context.Context, from, to p2p.PeerID) error {
-	defer record.Note(ctx, fmt.Sprintf("loses the next message from %s to %s", from, to))
+	defer record.Note(ctx, fmt.Sprintf("%s%s to %s", show.Lose, from, to))
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		node := n.nodes.Get(tx)[from]
 		if node == nil {

@@ -47,6 +47,7 @@ func TestRecordNamesMessages(t *testing.T) {
 		require.Equal(t, []string{"a", "b"}, []string{ms[0].From, ms[0].To})
 		require.Regexp(t, "^Ping(, lost . times and sent again)?$", ms[0].Text)
 		require.Regexp(t, "^Pong(, lost . times and sent again)?$", ms[1].Text)
+		require.Regexp(t, `^Ping \{\w+:\d+\}`, ms[0].Detail)
 		require.GreaterOrEqual(t, ms[0].Got, ms[0].Sent)
 	}
 }

@@ -21,6 +21,9 @@ type Stream struct {
 	reading, writing call
 	names            []string // of messages that are about to be written, if the run keeps a record
 	content          string   // of the next message; see Describe
+	details          []string // as names, with their contents
+	described        string   // as content, for the details
+	tapped           bool     // a session names its messages, so other data only continues one of them
 	unspoken         error    // the reason for the peer's reset, if it lacks the protocol
 }
 

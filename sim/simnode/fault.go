@@ -25,7 +25,10 @@ func (n *Node) setPaused(ctx context.Context, paused bool) error {
 // StepClock moves the node's clock forwards or backwards by d. The change outlasts restarts.
 // Without [Node.UseMonotonicClock], durations measured across the step include it, and a sleep
 // that began before a step backwards lasts that much longer. No wait ends sooner.
-func (n *Node) StepClock(d time.Duration) { n.world.StepClock(n.name, d) }
+func (n *Node) StepClock(d time.Duration) {
+	n.world.StepClock(n.name, d)
+	n.noteClock("jumps by %v", d)
+}
 
 // UseMonotonicClock makes the node's clock behave as a real one does: its readings have a monotonic
 // part, as those of time.Now have, so that sleeps, timeouts and measured durations ignore
@@ -41,5 +44,6 @@ func (n *Node) SetDrift(ppm int64) error {
 		return fmt.Errorf("simnode: drift is %d ppm, limit is %d either way", ppm, driftMax)
 	}
 	n.world.SetDrift(n.name, ppm)
+	n.noteClock("drifts by %+d ppm", ppm)
 	return nil
 }

@@ -62,16 +62,16 @@ func (d *diagram) faded(steps ...int) string {
 func (d *diagram) messages() {
 	for _, m := range d.run.Messages {
 		from := d.run.Steps[m.Sent].Task
-		l := line{Kind: "message", A: m.Sent, B: m.Got, X1: d.x[from], Title: m.Text}
+		l := line{Kind: "message", A: m.Sent, B: m.Got, X1: d.x[from], Title: contents(m)}
 		if m.Got >= 0 {
 			l.X2 = d.x[d.run.Steps[m.Got].Task]
 			l.Kind += d.faded(m.Sent, m.Got)
 			d.add(l)
 			continue
 		}
-		l.Kind, l.Title = "unread"+d.faded(m.Sent), m.Text+": nobody has read it"
+		l.Kind, l.Title = "unread"+d.faded(m.Sent), contents(m)+": nobody has read it"
 		if m.Lost != "" {
-			l.Kind, l.Title = "lost"+d.faded(m.Sent), m.Text+": "+m.Lost
+			l.Kind, l.Title = "lost"+d.faded(m.Sent), contents(m)+": "+m.Lost
 		}
 		l.B = min(m.Sent+1, len(d.run.Steps)-1)
 		l.X2 = d.before(l.X1, m)

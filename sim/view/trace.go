@@ -53,8 +53,8 @@ func (p Page) Trace(to io.Writer) error {
 		}
 		from, to := run.Steps[m.Sent].Task, run.Steps[m.Got].Task
 		all = append(all,
-			event{Name: m.Text, Kind: "message", Phase: "s", At: at[m.Sent], Node: l.of[from] + 1, Task: from + 1, ID: i + 1},
-			event{Name: m.Text, Kind: "message", Phase: "f", At: at[m.Got], Node: l.of[to] + 1, Task: to + 1, ID: i + 1, Bind: "e"})
+			event{Name: contents(m), Kind: "message", Phase: "s", At: at[m.Sent], Node: l.of[from] + 1, Task: from + 1, ID: i + 1},
+			event{Name: contents(m), Kind: "message", Phase: "f", At: at[m.Got], Node: l.of[to] + 1, Task: to + 1, ID: i + 1, Bind: "e"})
 	}
 	return json.NewEncoder(to).Encode(map[string]any{"traceEvents": all, "displayTimeUnit": "ms"})
 }

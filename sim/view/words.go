@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -86,7 +87,7 @@ func (w *words) quiet(i int) string {
 }
 
 func (w *words) message(verb string, m record.Message, toward, node string) string {
-	text := fmt.Sprintf("%s “%s”", verb, m.Text)
+	text := fmt.Sprintf("%s “%s”", verb, contents(m))
 	if node != "" {
 		text += toward + node
 	}
@@ -118,3 +119,6 @@ func (w *words) names(tasks []int) []string {
 	}
 	return out
 }
+
+// contents is a message's text, with its fields if they are known.
+func contents(m record.Message) string { return cmp.Or(m.Detail, m.Text) }

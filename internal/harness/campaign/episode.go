@@ -10,7 +10,9 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/harness/simcluster"
+	"github.com/synodkit/synod/internal/show"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/record"
 )
 
 // standing are the kinds of fault that last for a whole run.
@@ -42,6 +44,9 @@ func (c *Cluster) run(ctx context.Context) error {
 		for left := c.protocol.Episodes; left > 0 && c.failure == nil; left-- {
 			c.episode(ctx, left == 1)
 		}
+		if c.failure != nil {
+			record.Note(ctx, show.Failed) // a report ends here, although the run goes on
+		}
 		if c.system.Recovered == nil {
 			c.requireResolved(ctx)
 		} else {
@@ -53,6 +58,7 @@ func (c *Cluster) run(ctx context.Context) error {
 	if !errors.Is(err, errFinished) {
 		c.Fail(err)
 	}
+	record.Note(ctx, show.Ended) // these crashes are no faults
 	for _, n := range c.nodes {
 		c.Fail(n.Crash(ctx))
 	}

@@ -1,0 +1,76 @@
+package history
+
+import (
+	"context"
+
+	"github.com/anishathalye/porcupine"
+)
+
+// One explanation has so many steps of the model, and so many more for each operation. A limit in real time
+// would not replay, and one far above the cost of the check itself would let the run be taken for stuck.
+const stepsBase, stepsEach = 50_000, 50
+
+// judge checks parts of a history within a budget.
+type judge struct {
+	model porcupine.Model
+	left  int // steps
+}
+
+// watched is the input of an operation whose refusals are wanted. The model sees only the input.
+type watched struct {
+	input   any
+	refused func(state any)
+}
+
+func (j *judge) fails(ops []porcupine.Operation) bool  { return j.check(ops) == porcupine.Illegal }
+func (j *judge) passes(ops []porcupine.Operation) bool { return j.check(ops) == porcupine.Ok }
+
+// check returns Unknown once the budget is spent, and if the model panics in a state that only this part reaches.
+func (j *judge) check(ops []porcupine.Operation) porcupine.CheckResult {
+	unknown := j.left <= 0
+	survive := func() { unknown = recover() != nil || unknown } // porcupine calls the model on a goroutine of its own
+	model := porcupine.Model{Init: j.model.Init}
+	model.Equal = func(a, b any) bool {
+		defer survive()
+		if j.model.Equal == nil {
+			return a == b // which a check without overlapping operations has never needed
+		}
+		return j.model.Equal(a, b)
+	}
+	if j.model.Hash != nil {
+		model.Hash = func(state any) uint64 {
+			defer survive()
+			return j.model.Hash(state)
+		}
+	}
+	model.StepContext = func(ctx context.Context, state, input, output any) (ok bool, next any) {
+		defer survive()
+		j.left--
+		unknown = unknown || j.left <= 0
+		if unknown {
+			return false, state
+		}
+		return j.step(ctx, state, input, output)
+	}
+	switch ok := porcupine.CheckOperations(model, ops); {
+	case unknown:
+		return porcupine.Unknown
+	case ok:
+		return porcupine.Ok
+	}
+	return porcupine.Illegal
+}
+
+func (j *judge) step(ctx context.Context, state, input, output any) (ok bool, next any) {
+	if w, isWatched := input.(watched); isWatched {
+		ok, next = j.step(ctx, state, w.input, output)
+		if !ok {
+			w.refused(state)
+		}
+		return ok, next
+	}
+	if j.model.StepContext != nil {
+		return j.model.StepContext(ctx, state, input, output)
+	}
+	return j.model.Step(state, input, output)
+}
