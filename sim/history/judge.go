@@ -6,9 +6,13 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// One explanation has so many steps of the model, and so many more for each operation. A limit in real time
-// would not replay, and one far above the cost of the check itself would let the run be taken for stuck.
-const stepsBase, stepsEach = 50_000, 50
+// The budgets of an explanation, in steps of the model. A limit in real time would not replay, and a far
+// higher one would let the run be taken for stuck.
+const (
+	searchSteps = 400_000 // to find the first wrong answer
+	reduceSteps = 50_000  // to leave out what that answer does not contradict
+	stepsEach   = 50      // more in both, for each operation
+)
 
 // judge checks parts of a history within a budget.
 type judge struct {
@@ -20,6 +24,18 @@ type judge struct {
 type watched struct {
 	input   any
 	refused func(state any)
+}
+
+// overlapping is the input of an operation that is answered after the end of a part. It takes effect with that
+// answer, or not yet. A nil output would not do: a model need not accept one for a read that says ErrNothing.
+type overlapping struct{ input any }
+
+// inputOf returns the input that the client has given.
+func inputOf(op porcupine.Operation) any {
+	if o, ok := op.Input.(overlapping); ok {
+		return o.input
+	}
+	return op.Input
 }
 
 func (j *judge) fails(ops []porcupine.Operation) bool  { return j.check(ops) == porcupine.Illegal }
@@ -62,12 +78,19 @@ func (j *judge) check(ops []porcupine.Operation) porcupine.CheckResult {
 }
 
 func (j *judge) step(ctx context.Context, state, input, output any) (ok bool, next any) {
-	if w, isWatched := input.(watched); isWatched {
-		ok, next = j.step(ctx, state, w.input, output)
+	switch in := input.(type) {
+	case watched:
+		ok, next = j.step(ctx, state, in.input, output)
 		if !ok {
-			w.refused(state)
+			in.refused(state)
 		}
 		return ok, next
+	case overlapping:
+		ok, next = j.step(ctx, state, in.input, output)
+		if !ok {
+			return true, state
+		}
+		return true, next
 	}
 	if j.model.StepContext != nil {
 		return j.model.StepContext(ctx, state, input, output)

@@ -18,7 +18,10 @@ func Tell(run *record.Run, err error) (text string, focused bool) {
 	all := merged(withoutRepeats(a.events))
 	if len(a.findings) > 0 {
 		text = "\n" + show.Finding + strings.Join(a.findings, "\n  ")
-		return text + list(run, a, "what happened for these operations", ofOperations(all, named(a.findings))), true
+	}
+	works := named(a.findings)
+	if len(works) > 0 {
+		return text + list(run, a, "what happened for these operations, and parts of others", ofOperations(all, works)), true
 	}
 	firstLine, _, _ := strings.Cut(fmt.Sprint(err), "\n")   // a campaign's plan follows
 	firstLine, _, _ = strings.Cut(firstLine, "; waiting: ") // and so do the tasks, after a violated property
@@ -27,7 +30,7 @@ func Tell(run *record.Run, err error) (text string, focused bool) {
 	if len(words) > 0 {
 		title = "faults, what mentions " + strings.Join(words, " or ") + " as the error does, and the last events"
 	}
-	return list(run, a, title, ofSubjects(all, words)), len(words) > 0
+	return text + list(run, a, title, ofSubjects(all, words)), len(words) > 0
 }
 
 // named returns the works of the operations that findings list.
