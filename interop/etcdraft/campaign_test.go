@@ -41,7 +41,7 @@ func raftCampaign(wrap func(*replica) machine.Machine) campaign.Campaign {
 			for i := range nodes {
 				c.members = append(c.members, campaign.ID(i))
 			}
-			return campaign.System{Run: c.run, Request: c.request, Always: func(*stm.Tx) error { return c.conflict }, Eventually: c.progress}
+			return campaign.System{Run: c.run, Request: c.request, RequestsOnNode: true, Always: func(*stm.Tx) error { return c.conflict }, Eventually: c.progress}
 		},
 	}
 }
