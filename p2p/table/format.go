@@ -73,5 +73,4 @@ type Step struct {
 	State    StateID // where it is sent
 	Bytes    int     // its size by the Format
 	Sent     bool    // by us; otherwise it comes from the peer
-	Message  Message // what we send, to be read only during the call; nil for the peer's, which is not yet parsed
 }

@@ -2,15 +2,16 @@ package simnet
 
 import (
 	"github.com/synodkit/synod/internal/show"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/table"
 )
 
 // detail returns the name and contents of a message that a session sends.
-func (s *Stream) detail(st table.Step) string {
+func (s *Stream) detail(st table.Step, session *p2p.Session) string {
 	if s.described != "" {
 		return st.Name + " " + s.described
 	}
-	contents, wrapped := show.Message(st.Message)
+	contents, wrapped := show.Message(session.Sending())
 	switch {
 	case contents == "":
 		return st.Name
