@@ -14,6 +14,10 @@ const (
 	stepsEach   = 50      // more in both, for each operation
 )
 
+// comparisonsPerStep is how many calls of Equal cost one step. Porcupine compares a state with all others that
+// the same operations have led to, so the comparisons can grow with the square of the steps.
+const comparisonsPerStep = 10
+
 // judge checks parts of a history within a budget.
 type judge struct {
 	model porcupine.Model
@@ -46,8 +50,13 @@ func (j *judge) check(ops []porcupine.Operation) porcupine.CheckResult {
 	unknown := j.left <= 0
 	survive := func() { unknown = recover() != nil || unknown } // porcupine calls the model on a goroutine of its own
 	model := porcupine.Model{Init: j.model.Init}
+	comparisons := 0
 	model.Equal = func(a, b any) bool {
 		defer survive()
+		comparisons++
+		if comparisons%comparisonsPerStep == 0 {
+			j.left--
+		}
 		if j.model.Equal == nil {
 			return a == b // which a check without overlapping operations has never needed
 		}
