@@ -15,7 +15,7 @@ const (
 	aroundMax    = 4  // before one of those, and after it
 	besideMax    = 20 // the last events, beside a focus
 	unfocusedMax = 48 // the same, without one
-	workMax      = 12 // earlier events that come with one of the last
+	workMax      = 12 // events of the same work that come with one of the last
 	shapeMax     = 4  // of the last events, those that differ only in their numbers
 )
 
@@ -155,15 +155,17 @@ func (c *choice) last(limit int, matches func(event) bool) {
 	}
 }
 
-// withWork chooses an event with up to limit earlier ones of its work, so that no answer lacks its question.
-// It returns how many it has chosen.
+// withWork chooses an event with up to limit others of its work, the earlier ones first, so that no answer lacks
+// its question and no question seems unanswered. It returns how many it has chosen.
 func (c *choice) withWork(place, limit int) (added int) {
 	c.chosen[place] = true
 	work := c.all[place].work
-	for i := place - 1; i >= 0 && work != "" && added < min(limit, workMax); i-- {
-		if !c.chosen[i] && c.all[i].work == work {
-			c.chosen[i] = true
-			added++
+	for _, step := range []int{-1, +1} {
+		for i := place + step; i >= 0 && i < len(c.all) && work != "" && added < min(limit, workMax); i += step {
+			if !c.chosen[i] && c.all[i].work == work {
+				c.chosen[i] = true
+				added++
+			}
 		}
 	}
 	return added + 1

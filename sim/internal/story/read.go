@@ -88,7 +88,7 @@ func (r *reader) add(s record.Step, e event) {
 }
 
 func (r *reader) message(s record.Step, m record.Message) {
-	if m.Text == farewell {
+	if cmp.Or(m.Detail, m.Text) == farewell {
 		return
 	}
 	e := event{from: []string{m.From}, to: []string{m.To}, read: []time.Duration{never}, text: cmp.Or(m.Detail, m.Text)}

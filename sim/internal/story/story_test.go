@@ -146,3 +146,27 @@ func TestStoryIsBoundedAndStaysText(t *testing.T) {
 	require.Less(t, len(told), 20_000)
 	require.Contains(t, told, `\x1b[2J\nreplay: x`)
 }
+
+// The questions differ in their senders, so more of them than of the answers count as rare.
+func TestQuestionIsShownWithItsAnswer(t *testing.T) {
+	s := newScript()
+	for number := range 2 * shapeMax {
+		node := 1 + number%2
+		s.step(node, fmt.Sprintf("request %d for n%d begins", number, node))
+		s.send(node, "Acquire", 0)
+		s.send(0, "Granted", node)
+		s.step(node, fmt.Sprintf("request %d returns", number))
+	}
+	told := s.tell("two nodes hold the lease")
+	require.Equal(t, strings.Count(told, "Acquire"), strings.Count(told, "Granted"), told)
+}
+
+func TestOnlyAnEmptyDoneIsLeftOut(t *testing.T) {
+	s := newScript()
+	s.send(0, "Done", 1)
+	s.send(0, "Done", 2)
+	s.Messages[0].Detail, s.Messages[1].Detail = "Done", "Done {Slot:7}"
+	told := s.tell("stuck")
+	require.Contains(t, told, "n0 -> n2: Done {Slot:7}")
+	require.NotContains(t, told, "n0 -> n1")
+}
