@@ -12,8 +12,9 @@ import (
 )
 
 // Quorum asks all peers at once, as [Endpoint.Call] does. It passes each answer to enough, which may
-// count, weigh or ignore it, and returns nil as soon as enough returns true. It fails if all calls or
-// ctx end before that. No peer may be listed twice.
+// count, weigh or ignore it. Quorum returns nil as soon as enough returns true, which it may also do
+// for a refusal that settles the matter. Quorum fails if all calls or ctx end before that. No peer may
+// be listed twice.
 //
 // hopeless may be nil. It gets the error of each call that fails, and makes Quorum fail at once by
 // returning true. Without it, Quorum waits for the remaining calls, however many have failed.
