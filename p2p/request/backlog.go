@@ -20,31 +20,26 @@ func newBacklog[Q, A any]() *backlog[Q, A] {
 	return &backlog[Q, A]{tmap.New[p2p.PeerID, persist.Sorted[uint64, *call[Q, A]]]().Label("request.backlog")}
 }
 
-// add puts a call at the end of a peer's queue, and returns its place.
-func (b *backlog[Q, A]) add(ctx context.Context, peer p2p.PeerID, c *call[Q, A]) uint64 {
-	place, _ := stm.Query(ctx, func(tx *stm.Tx) uint64 {
+// add puts a call at the end of a peer's queue.
+func (b *backlog[Q, A]) add(ctx context.Context, peer p2p.PeerID, c *call[Q, A]) {
+	update(ctx, func(tx *stm.Tx) {
 		queue, found := b.queues.Get(tx, peer)
 		if !found {
 			queue = persist.NewSorted[uint64, *call[Q, A]](cmp.Compare[uint64])
 		}
 		last, _, _ := queue.Last()
 		b.queues.Set(tx, peer, queue.Set(last+1, c))
-		return last + 1
+		c.place.Set(tx, last+1)
 	})
-	return place
 }
 
 // withdraw removes a call, and reports whether it was still there.
-func (b *backlog[Q, A]) withdraw(ctx context.Context, peer p2p.PeerID, place uint64, c *call[Q, A]) bool {
+func (b *backlog[Q, A]) withdraw(ctx context.Context, peer p2p.PeerID, c *call[Q, A]) bool {
 	withdrawn, _ := stm.Query(ctx, func(tx *stm.Tx) bool {
-		queue, found := b.queues.Get(tx, peer)
-		if !found {
+		if c.place.Get(tx) == 0 {
 			return false
 		}
-		if there, _ := queue.Get(place); there != c { // a later call may have got the same place
-			return false
-		}
-		b.set(tx, peer, queue.Delete(place))
+		b.remove(tx, peer, c)
 		return true
 	})
 	return withdrawn
@@ -58,12 +53,15 @@ func (b *backlog[Q, A]) has(tx *stm.Tx, peer p2p.PeerID) bool {
 // take removes and returns the oldest call to a peer, which must have one.
 func (b *backlog[Q, A]) take(tx *stm.Tx, peer p2p.PeerID) *call[Q, A] {
 	queue, _ := b.queues.Get(tx, peer)
-	place, c, _ := queue.First()
-	b.set(tx, peer, queue.Delete(place))
+	_, c, _ := queue.First()
+	b.remove(tx, peer, c)
 	return c
 }
 
-func (b *backlog[Q, A]) set(tx *stm.Tx, peer p2p.PeerID, queue persist.Sorted[uint64, *call[Q, A]]) {
+func (b *backlog[Q, A]) remove(tx *stm.Tx, peer p2p.PeerID, c *call[Q, A]) {
+	queue, _ := b.queues.Get(tx, peer)
+	queue = queue.Delete(c.place.Get(tx))
+	c.place.Set(tx, 0)
 	if queue.Len() == 0 {
 		b.queues.Delete(tx, peer)
 		return

@@ -18,6 +18,7 @@ var ErrNotSent = errors.New("request: not sent")
 // call is a question on its way. The session that takes it from the backlog sets its outcome.
 type call[Q, A any] struct {
 	question Q
+	place    stm.Var[uint64] // in the backlog, or 0 if it is not there
 	outcome  stm.Var[*outcome[A]]
 }
 
@@ -62,10 +63,11 @@ func (e *Endpoint[Q, A]) call(ctx context.Context, peer p2p.PeerID, q Q) outcome
 		return e.unsent(peer, err)
 	}
 	c := &call[Q, A]{question: q}
-	place := e.backlog.add(ctx, peer, c)
+	c.place.Label("request.call") // by this name, a simulation's report follows the call into its session
+	e.backlog.add(ctx, peer, c)
 	o, err := e.await(ctx, c)
 	if err != nil {
-		if e.backlog.withdraw(ctx, peer, place, c) {
+		if e.backlog.withdraw(ctx, peer, c) {
 			return e.unsent(peer, err)
 		}
 		o, err = e.await(ctx, c) // a session may only just have taken it
