@@ -107,6 +107,11 @@ func (m module) test(packages string, flags ...string) {
 }
 
 func (m module) run(args ...string) {
+	out, err := m.command(args...).CombinedOutput()
+	require.NoError(m.t, err, "go %v:\n%s", args, out)
+}
+
+func (m module) command(args ...string) *exec.Cmd {
 	workspace := m.workspace
 	if args[0] == "mod" { // the workspace does not exist yet
 		workspace = "off"
@@ -114,6 +119,5 @@ func (m module) run(args ...string) {
 	cmd := exec.CommandContext(m.t.Context(), "go", args...)
 	cmd.Dir = m.dir
 	cmd.Env = append(cmd.Environ(), "GOWORK="+workspace, "GOPROXY=off", "SYNOD_WIDE=0")
-	out, err := cmd.CombinedOutput()
-	require.NoError(m.t, err, "go %v:\n%s", args, out)
+	return cmd
 }
