@@ -82,7 +82,7 @@ func (e *Endpoint[Q, A]) call(ctx context.Context, peer p2p.PeerID, q Q) outcome
 }
 
 func (e *Endpoint[Q, A]) unsent(peer p2p.PeerID, err error) outcome[A] {
-	return outcome[A]{unsent: true, err: fmt.Errorf("kind %q has no free session with %s: %w", e.kind.Name, peer, err)}
+	return outcome[A]{unsent: true, err: fmt.Errorf("kind %q has no connection or no free session with %s: %w", e.kind.Name, peer, err)}
 }
 
 // await waits up to Kind.Within for the outcome of a call.
