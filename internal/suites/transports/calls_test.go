@@ -176,14 +176,22 @@ func TestCallsResumeAfterASilence(t *testing.T) {
 			if err := c.pause(ctx, true); err != nil {
 				return err
 			}
-			if c.double(ctx, 1) == nil {
-				return errors.New("a call succeeds while nothing travels")
+			began := env.Now(ctx)
+			for !c.hasDropped(ctx) {
+				if _, err := c.ofA.Call(ctx, c.b.Self(), 1); err == nil {
+					return errors.New("a call succeeds while nothing travels")
+				}
+				if env.Now(ctx).Sub(began) > patience {
+					return errors.New("the silent peer stays connected")
+				}
 			}
-			dropped := func(ctx context.Context) error {
-				_ = c.double(ctx, 1) // on a busy machine, the first call may have had no session
-				return await(ctx, "the drop", func(tx *stm.Tx) bool { return len(c.b.Connected(tx)) == 0 })
-			}
-			return inTurn(ctx, dropped, c.resume, c.works)
+			return inTurn(ctx, c.resume, c.works)
 		})
 	})
+}
+
+// hasDropped asks a, since b dials again at once.
+func (c *callers) hasDropped(ctx context.Context) bool {
+	dropped, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return len(c.a.Connected(tx)) == 0 }) // it does not wait
+	return dropped
 }
