@@ -21,7 +21,7 @@ type replica struct {
 	failed stm.Var[error] // of the store
 }
 
-func openReplica(st store.Store) (*replica, error) {
+func openReplica(ctx context.Context, st store.Store) (*replica, error) {
 	r := &replica{store: st, lock: gate.NewSemaphore(1)}
 	saved, err := st.Get([]byte(valueKey))
 	if errors.Is(err, store.ErrNotFound) {
@@ -30,7 +30,10 @@ func openReplica(st store.Store) (*replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r, chain.Unmarshal(saved, &r.value)
+	if err := chain.Unmarshal(saved, &r.value); err != nil {
+		return nil, err
+	}
+	return r, r.save(ctx, r.value) // a killed process may have written it without a sync
 }
 
 // keepNewer stores v if it is newer than the replica's value, and returns the newer of the two.

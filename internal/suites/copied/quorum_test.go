@@ -31,6 +31,7 @@ func TestQuorumGuideShowsTheReportOfItsBug(t *testing.T) {
 	m.run("work", "init", m.clone, m.dir)
 	m.copyExample("abd", filepath.Join(m.dir, "abd"))
 	require.NoError(t, os.Remove(filepath.Join(m.dir, "abd/example_test.go"))) // the guide adds it later
+	require.NoError(t, os.Remove(filepath.Join(m.dir, "abd/abd_test.go")))     // the guide does not copy it
 	m.replaceOnce(bug[0], bug[1], bug[2])
 
 	requireLines(t, m.failedTest("./abd"), excerpt)
