@@ -22,13 +22,14 @@ type account struct {
 }
 
 // reader turns a record into an account. Work for an operation or a request passes to the tasks
-// that it starts, and to those that read its messages.
+// that it starts, to those that read its messages, and to the sessions that carry its calls.
 type reader struct {
 	account
 	run     *record.Run
 	works   map[int]string    // by task
 	callers map[int]bool      // the tasks that are in an operation or a request, and so keep their work
 	users   map[int]string    // by the Var of a disk, the machine that wrote it last
+	calls   map[int]string    // by the Var of a call of a request.Endpoint, its work
 	clients map[string]string // by work, where it runs
 	failed  bool              // later events are no cause of the failure
 	ended   time.Duration     // when a campaign stopped its nodes
@@ -40,6 +41,7 @@ func read(run *record.Run) account {
 	r := &reader{
 		run: run, ended: never,
 		works: map[int]string{}, callers: map[int]bool{}, users: map[int]string{}, clients: map[string]string{},
+		calls:     map[int]string{},
 		routine:   regexp.MustCompile(`^(chooses sim\w+\.|(connects to|crashes|pauses|resumes) \S+$|(opens|accepts) \S*/\S+ (to|from) |waits for its machine)`),
 		operation: regexp.MustCompile(`^` + show.Operation + `(\d+) (?:of client -?\d+ )?((asks|gets) .*)`),
 		request:   regexp.MustCompile(`^` + show.Request + `(\d+) (?:for (\S+) begins|returns)$`),
@@ -56,6 +58,7 @@ func read(run *record.Run) account {
 				r.works[s.Task] = sentFor[m]
 			}
 		}
+		r.followCalls(s)
 		for _, e := range faults[i] {
 			if s.At != r.ended {
 				r.add(s, e)
@@ -74,6 +77,19 @@ func read(run *record.Run) account {
 		}
 	}
 	return r.account
+}
+
+// followCalls passes work from the task that queues a call to the one that takes it from the queue.
+func (r *reader) followCalls(s record.Step) {
+	for _, v := range s.Writes {
+		if r.run.Vars[v] != "request.call" {
+			continue
+		}
+		if work, queued := r.calls[v]; queued {
+			r.works[s.Task] = work
+		}
+		r.calls[v] = r.works[s.Task]
+	}
 }
 
 func (r *reader) add(s record.Step, e event) {
