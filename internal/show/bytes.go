@@ -4,14 +4,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"strconv"
-
-	"github.com/fxamacker/cbor/v2"
 )
 
 const (
-	hexMax     = 32   // bytes
-	decodedMax = 4096 // bytes of CBOR
-	prefixMin  = 4    // fewer bytes of text before binary data are likely to be an accident
+	hexMax    = 32 // bytes
+	prefixMin = 4  // fewer bytes of text before binary data are likely to be an accident
 )
 
 // Bytes returns b as text, in CBOR's diagnostic notation or in hexadecimal, whichever fits it.
@@ -36,17 +33,6 @@ func quoted(text string) string {
 		return "`" + text + "`"
 	}
 	return plain
-}
-
-// decoded accepts only arrays and maps, since almost any short data is some other item of CBOR.
-func decoded(b []byte) (text string, ok bool) {
-	const majorArray, majorMap = 4, 5
-	major := b[0] >> 5
-	if len(b) < 2 || len(b) > decodedMax || major != majorArray && major != majorMap {
-		return "", false
-	}
-	text, err := cbor.Diagnose(b)
-	return text, err == nil
 }
 
 // hexadecimal adds the value of a small big-endian integer, so that an error's number can be found.
