@@ -26,7 +26,7 @@ type reportedFacts struct {
 
 // update returns the events that lead to the current facts.
 func (r *reportedFacts) update(current []fact, now time.Duration) (events []ChangeEvent) {
-	if now >= r.minuteEnds {
+	if r.resolutions == nil || now >= r.minuteEnds { // the clock may begin below zero, as under testing/synctest
 		r.minuteEnds = now + time.Minute
 		r.resolutions = map[string]int{}
 	}

@@ -40,6 +40,12 @@ func TestAProblemThatComesAndGoesHidesNoOther(t *testing.T) {
 	require.Equal(t, want, counts)
 }
 
+func TestAProblemIsResolvedOnAClockBelowZero(t *testing.T) {
+	var reported reportedFacts
+	reported.update([]fact{{ChangeEvent: ChangeEvent{Kind: "problem", Detail: "down", Warning: true}}}, -time.Hour)
+	require.Equal(t, []ChangeEvent{{Kind: "resolved", Detail: "down"}}, reported.update(nil, time.Second-time.Hour))
+}
+
 func TestStrangersThatClaimAnotherClusterCauseFewEvents(t *testing.T) {
 	simulate(t, 1, raft.Protocol(), func(w *world) {
 		problems := 0
