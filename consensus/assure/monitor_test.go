@@ -153,7 +153,9 @@ func noisy() host.Protocol {
 	}
 	table := func(setup replog.Setup) rule.Table[member] {
 		beat := rule.Upon("beat",
-			func(tx *rule.Tx, m member) bool { return m.self == 2 && (!m.beat.Armed(tx) || m.beat.Expired(tx)) },
+			func(tx *rule.Tx, m member) bool {
+				return tx.Given("is the talker", m.self == 2) && tx.Given("a beat is due", !m.beat.Armed(tx) || m.beat.Expired(tx))
+			},
 			func(tx *rule.Tx, m member) {
 				m.beat.Arm(tx, setup.Heartbeat)
 				tx.Send(1, noise{make([]byte, 1<<10)})
