@@ -20,6 +20,7 @@ func TestEventHoldsNoContents(t *testing.T) {
 	require.NoError(t, pings(middleware.Wrap(keepalive.Answer, middleware.Trace(keep)), 2))
 	first, second := events[1], events[3]
 	first.MessageSpec, second.MessageSpec = nil, nil // it has functions
+	//lint:ignore SA1026 the field with functions is nil
 	encoded, err := json.Marshal(second)
 	require.NoError(t, err)
 	require.JSONEq(t, `{"Peer":"alice","Protocol":"keepalive","State":"Pinged","Bytes":3,"Sent":true,"Took":0}`, string(encoded))

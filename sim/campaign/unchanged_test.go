@@ -38,9 +38,11 @@ type (
 	shouting    int
 )
 
+//lint:ignore SA5007 a report must never call it
+func (v *cyclic) String() string { return v.Next.String() }
+
 func (v transacting) String() string { v.load(); return "" }
 func (v locking) String() string     { v.mu.Lock(); return "" }
-func (v *cyclic) String() string     { return v.Next.String() }
 func (v sorting) String() string     { slices.Sort(v); return "" }
 func (panicking) String() string     { panic("no text") }
 func (shouting) String() string      { return strings.Repeat(markup, 1000) }
