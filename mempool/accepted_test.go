@@ -188,6 +188,7 @@ func TestShelfReleasesByHeightAfterARollback(t *testing.T) {
 	}
 	require.Len(t, s.takeDeep(chain.Tip{BlockNo: 9}, 5), 2)
 	require.Len(t, s.all, 3)
+	require.Len(t, s.ages, 3)
 }
 
 func TestValuableTransactionsEnterAFullPool(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"runtime/debug"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -35,7 +37,8 @@ func TestTransactionThatLosesEveryRaceIsStillChecked(t *testing.T) {
 	var p *testPool
 	races, overtaking := 0, false
 	cfg.Ledger = racing{func() {
-		if overtaking || races == optimistMax {
+		inTransaction := strings.Contains(string(debug.Stack()), "synod/stm.")
+		if overtaking || inTransaction || races > optimistMax {
 			return
 		}
 		overtaking = true
@@ -44,11 +47,25 @@ func TestTransactionThatLosesEveryRaceIsStillChecked(t *testing.T) {
 		overtaking = false
 		races++
 	}}
-	p, _, err := openIdle(ctx, cfg)
-	require.NoError(t, err)
-	_, err = admit(ctx, p, op{Account: "b", Price: purse + 1})
-	require.ErrorIs(t, err, errFunds)
-	require.Equal(t, optimistMax, query(ctx, p.Stats).Count)
+	traced := 0
+	cfg.Tracer = func(_ context.Context, e Event) {
+		if e.Stage == Pending {
+			traced++
+		}
+	}
+	for price, want := range map[int]struct {
+		err     error
+		pending int
+	}{purse: {nil, optimistMax + 1}, purse + 1: {errFunds, optimistMax}} {
+		var err error
+		p, _, err = openIdle(ctx, cfg)
+		require.NoError(t, err)
+		races, traced = 0, 0
+		_, err = admit(ctx, p, op{Account: "b", Price: price})
+		require.ErrorIs(t, err, want.err)
+		require.Equal(t, want.pending, query(ctx, p.Stats).Count)
+		require.Equal(t, want.pending, traced)
+	}
 }
 
 func TestQueueTakesNothingTwiceOrAfterTheEnd(t *testing.T) {
@@ -147,4 +164,28 @@ func TestLocalTransactionsExpireSoonerFromACrowdedQueue(t *testing.T) {
 	for size, want := range map[share]int{{count: 4, bytes: 50}: 50, {count: 5, bytes: 50}: 5, {count: 4, bytes: 51}: 5} {
 		require.Equal(t, want, gaps[any]{size: size}.localAgeMax(l), "%v", size)
 	}
+}
+
+// dated is the sequenced bank where the price is the slot from which a transaction is expired.
+type dated struct{ sequenced }
+
+func (dated) Traits(o op) Traits { return Traits{ExpiredFrom: chain.Slot(o.Price)} }
+
+func TestTransactionMustOutliveTheNextSlot(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.cfg.Ledger = dated{r.cfg.Ledger.(sequenced)}
+		r.run(ctx, func() {
+			r.forge(ctx)
+			r.submit(ctx, errTooLate, op{Account: "a", Price: 2}, op{Account: "a", Nonce: 1, Price: 2})
+			r.submit(ctx, errNonce, op{Account: "a", Nonce: 20, Price: 2})
+			r.submit(ctx, nil, op{Account: "a", Price: 3})
+		})
+	})
+}
+
+func TestRefusalNamesItsTransaction(t *testing.T) {
+	p, _ := idlePool(t)
+	var refused *RefusedError
+	require.ErrorAs(t, p.Offer(t.Context(), nth(20).raw()), &refused)
+	require.Equal(t, nth(20).id(), refused.ID)
 }

@@ -71,3 +71,25 @@ func TestBatchRefusesTheReplacementsThatSubmitRefuses(t *testing.T) {
 		})
 	}
 }
+
+func TestReplacementOfABatchMayBeUnderpricedOrArriveInABlock(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		first, included := op{Account: "a", Price: 50}, op{Account: "b", Price: 50}
+		kept, underpriced := op{Account: "c", Price: 16}, op{Account: "c", Price: 17}
+		r.cfg.Tracer = func(ctx context.Context, e Event) {
+			if e.ID == first.id() { // the next move finds both the block and the batch's next bid
+				r.forge(ctx, included)
+			}
+		}
+		r.run(ctx, func() {
+			r.submit(ctx, nil, nth(0), op{Account: "b"}, kept)
+			receipts := r.pool.SubmitBatch(ctx, [][]byte{first.raw(), included.raw(), underpriced.raw()})
+			require.NoError(t, receipts[0].Err)
+			require.NoError(t, receipts[1].Err)
+			require.ErrorIs(t, receipts[2].Err, ErrRefused)
+			require.True(t, r.journaled(ctx, included))
+			require.Equal(t, []op{kept, first}, r.pending(ctx))
+			require.Equal(t, 5, query(ctx, r.pool.Stats).Local)
+		})
+	})
+}

@@ -16,8 +16,20 @@ import (
 func TestDefaultsAndExtremesOfTheConfig(t *testing.T) {
 	cfg := newWorld(1).config(store.NewMemory())
 	require.NoError(t, cfg.complete())
-	require.Equal(t, 64<<10, cfg.Limits.TxBytesMax)
-	require.Equal(t, 16<<20, cfg.Limits.RemoteBytesMax)
+	var defaults Limits
+	require.NoError(t, defaults.complete())
+	require.Equal(t, Limits{
+		CountMax: 32768, BytesMax: 32 << 20, TxBytesMax: 64 << 10, LocalMax: 32768, HistoryMax: 16384,
+		CostMax: 1 << 30, AgeMax: 1 << 30, RemoteMax: 16384, RemoteBytesMax: 16 << 20,
+		QueueMax: 1024, QueueBytesMax: 4 << 20, QueueAgeMax: 256, LocalQueueAgeMax: 1 << 30, CrowdedQueueAgeMax: 1 << 30,
+	}, defaults)
+
+	cfg.Limits = Limits{CountMax: 100, LocalMax: 20, AgeMax: 7}
+	p, _, err := openIdle(t.Context(), cfg)
+	require.NoError(t, err)
+	derived := p.Limits()
+	require.Equal(t, []int{90, 7, 7}, []int{derived.RemoteMax, derived.LocalQueueAgeMax, derived.CrowdedQueueAgeMax})
+
 	require.NoError(t, (&Limits{TxBytesMax: 1 << 20}).complete())
 	require.ErrorContains(t, (&Limits{TxBytesMax: 1<<20 + 1}).complete(), "TxBytesMax")
 }
@@ -56,6 +68,8 @@ func TestQueuedTransactionExpiresAtItsLowestLimit(t *testing.T) {
 		"remote, at AgeMax":        {limits: Limits{AgeMax: 2}, age: 2},
 		"remote, without room":     {limits: Limits{QueueAgeMax: 2}, lacksRoom: true, age: 2},
 		"local":                    {limits: Limits{QueueAgeMax: 1, LocalQueueAgeMax: 2}, local: true, age: 2},
+		"local, before a remote":   {limits: Limits{LocalQueueAgeMax: 2}, local: true, age: 2},
+		"remote, after a local":    {limits: Limits{QueueAgeMax: 2, LocalQueueAgeMax: 1}, age: 2},
 		"local, at AgeMax":         {limits: Limits{AgeMax: 2}, local: true, age: 2, journaled: true},
 		"local, only without room": {limits: Limits{LocalQueueAgeMax: 1, AgeMax: 3}, local: true, lacksRoom: true, age: 3},
 	} {
@@ -78,6 +92,7 @@ func TestQueuedTransactionExpiresAtItsLowestLimit(t *testing.T) {
 					}
 					r.expect(ctx, waiting, Refused, ErrExpired)
 					require.Equal(t, c.journaled, r.journaled(ctx, waiting))
+					require.Equal(t, c.journaled, holds(r.cfg.Store, waiting.raw()))
 				})
 			})
 		})
@@ -195,4 +210,9 @@ func TestEndOfAPrefix(t *testing.T) {
 
 func TestStageAfterTheLastHasANumber(t *testing.T) {
 	require.Equal(t, "queued, stage 5", fmt.Sprintf("%v, %v", Queued, Queued+1))
+}
+
+func TestCostAboveEveryLimitFindsNoRoom(t *testing.T) {
+	it := item[any]{traits: Traits{Cost: math.MaxInt}}
+	require.False(t, it.size().within(share{count: 1, cost: limitMax}))
 }

@@ -22,6 +22,7 @@ func TestHistoryIsAQueue(t *testing.T) {
 		}
 		for n := min(len(want), r.IntN(4*historyChunk)); n > 0; {
 			old := h.pop(n)
+			require.LessOrEqual(t, len(old), historyChunk)
 			require.NotEmpty(t, old)
 			require.True(t, slices.Equal(want[:len(old)], old))
 			want, n = want[len(old):], n-len(old)

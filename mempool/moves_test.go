@@ -47,12 +47,12 @@ func TestMoveWaitsForTheIndexOnlyIfTheHistoryOverflows(t *testing.T) {
 
 func TestGenerationChangesOnlyWhenOneOfItsTransactionsIsForgotten(t *testing.T) {
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
-		r.cfg.Limits.HistoryMax = 2
+		r.cfg.Limits.HistoryMax = 4
 		r.run(ctx, func() {
 			generation := r.pool.Lane("peer").Generation
 			for nonce, changes := range []bool{false, false, true, false, false, true} {
 				before := query(ctx, generation)
-				r.forge(ctx, nth(nonce))
+				r.forge(ctx, nth(nonce), op{Account: "b", Nonce: nonce})
 				require.Equal(t, changes, query(ctx, generation) != before, "nonce %d", nonce)
 			}
 		})
@@ -67,12 +67,16 @@ func (l repeating) Transactions(b chain.Block) ([][]byte, error) {
 	return append(raws, raws...), err
 }
 
-func TestRepeatedTransactionIsIncludedOnce(t *testing.T) {
+func TestRepeatedTransactionIsIncludedAndReturnsOnce(t *testing.T) {
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
 		included := 0
 		r.cfg.Ledger = repeating{}
 		r.cfg.Tracer = func(_ context.Context, e Event) { included += e.Move.Included }
-		r.run(ctx, func() { r.forge(ctx, nth(0)) })
+		r.run(ctx, func() {
+			r.forge(ctx, nth(0))
+			r.leap(ctx, 1, 1)
+			r.expect(ctx, nth(0), Pending, nil)
+		})
 		require.Equal(t, 1, included)
 	})
 }

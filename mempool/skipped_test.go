@@ -62,6 +62,9 @@ func TestPaymentInASkippedBlockIsNeverRefused(t *testing.T) {
 		"pruned": {blockAt: func(*world) reader {
 			return func(context.Context, chain.BlockNo) (chain.Block, error) { return chain.Block{}, errNoBlock }
 		}},
+		"no header": {blockAt: func(*world) reader {
+			return func(context.Context, chain.BlockNo) (chain.Block, error) { return chain.Block{}, nil }
+		}},
 		"other blocks": {blockAt: func(w *world) reader {
 			return func(ctx context.Context, _ chain.BlockNo) (chain.Block, error) { return w.blockAt(ctx, 1) }
 		}},
@@ -135,6 +138,16 @@ func TestIndexAnswersForSkippedBlocks(t *testing.T) {
 			r.expect(ctx, failed, Refused, errNonce)
 			require.False(t, refused[paid.id()])
 			require.True(t, refused[failed.id()])
+		})
+	})
+}
+
+func TestOneMissedBlockIsEnoughForDoubt(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.run(ctx, func() {
+			r.submit(ctx, nil, nth(0))
+			r.leap(ctx, 0, r.k+1, nth(0))
+			r.expectDoubt(ctx, nth(0))
 		})
 	})
 }
@@ -240,8 +253,20 @@ func TestReadingSkippedBlocksIsBounded(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, m.event.Added)
 		require.True(t, m.missed)
+
+		sync.p.cfg.Ledger = eraseLedger(teeming{txs: make([][]byte, 1<<20/skippedTxBytes)})
+		read, _, _ := sync.readSkipped(t.Context(), tip)
+		require.Len(t, read, skippedBytesMax/(bodyBytes+1<<20), "transactions take memory beside their bytes")
 	}
 }
+
+// teeming finds the same transactions in every block.
+type teeming struct {
+	bank
+	txs [][]byte
+}
+
+func (l teeming) Transactions(chain.Block) ([][]byte, error) { return l.txs, nil }
 
 func TestStalledPoolSaysWhyAndGoesOn(t *testing.T) {
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
