@@ -38,7 +38,6 @@ func (p *pool[S, X]) failLocally(ctx context.Context, c *content[S, X], cause er
 
 // unlessOutdated is failLocally for the sync task: it returns nil if another move is to be tried.
 func (t *syncer[S, X]) unlessOutdated(ctx context.Context, to target[S], cause error) error {
-	t.retry = false
 	if !isLocal(cause) {
 		return cause
 	}
@@ -76,6 +75,7 @@ func (t *syncer[S, X]) unlessMoved(ctx context.Context, to target[S], cause erro
 	if err != nil || now.Tip() == to.fragment.Tip() {
 		return cause
 	}
+	t.retry = true // even if the selection is back at the pool's tip, since the move may have had other work
 	unreadable, ok := errors.AsType[*unreadableError](cause)
 	if !ok {
 		return nil

@@ -213,3 +213,37 @@ func TestPassChecksNothingAfterALocalFailure(t *testing.T) {
 	}
 	require.Equal(t, 1, checks)
 }
+
+// The state or the block of a move is gone, because the selection returns to the pool's tip.
+func TestRejectionOutlastsAMoveThatBeginsAgain(t *testing.T) {
+	for _, failure := range []error{ledger.ErrLocal, errNoBlock} {
+		withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+			rejected := op{Account: "b"}
+			r.cfg.Ledger = strict{r.cfg.Ledger.(sequenced), func(s *book, _ op) error {
+				if nonce, _ := s.of("pruned"); nonce > 0 {
+					return ledger.ErrLocal
+				}
+				return nil
+			}}
+			r.cfg.Tracer = func(ctx context.Context, e Event) {
+				if e.Move.To.BlockNo == 1 { // the next move finds both the rejection and the block
+					r.reject(ctx, errUnfit, rejected)
+					r.forge(ctx, op{Account: "pruned"})
+				}
+			}
+			r.cfg.Block = func(ctx context.Context, at chain.Point) (chain.Block, error) {
+				if r.tip(ctx).BlockNo == 2 {
+					require.NoError(t, r.choose(ctx, query(ctx, r.pool.Snapshot).Tip, failure == errNoBlock))
+				}
+				return r.block(ctx, at)
+			}
+			r.run(ctx, func() {
+				r.offer(ctx, "peer", nil, nth(0), rejected)
+				r.forge(ctx)
+				r.pause(ctx)
+				r.pause(ctx)
+				require.Equal(t, []op{nth(0)}, r.pending(ctx), "after %v", failure)
+			})
+		})
+	}
+}
