@@ -36,6 +36,15 @@ func TestKnownRemembersTheLastThatHaveLeft(t *testing.T) {
 	require.ErrorContains(t, err, "GoneMax is -1")
 }
 
+func TestFactThatLeavesTwiceIsRememberedOnce(t *testing.T) {
+	a, b, c := Of([]byte("a")).ID, Of([]byte("b")).ID, Of([]byte("c")).ID
+	gone := goneIDs{}.with(a, 2).with(b, 2).with(b, 2)
+	require.True(t, gone.has(a))
+	gone = gone.with(c, 2)
+	require.Equal(t, []bool{false, true, true}, []bool{gone.has(a), gone.has(b), gone.has(c)})
+	require.Equal(t, 2, gone.order.Len())
+}
+
 // A node returns with facts that its peer has pushed out since. It must take only those that it has missed.
 func TestGossipOfFullPoolsComesToRest(t *testing.T) {
 	const held, missed = 16, 8

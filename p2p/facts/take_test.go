@@ -2,11 +2,14 @@ package facts
 
 import (
 	"context"
+	"errors"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 )
@@ -20,7 +23,11 @@ func TestFactIsTakenOnceAfterALeaseExpires(t *testing.T) {
 			require.NoError(t, theirs.say(ctx, Urgent, cast(1, 1, 0)))
 			cfg := ours.config()
 			take := cfg.Take
-			cfg.Take = func(tx *stm.Tx, b Batch[vote]) error { tx.Check(room.Get(tx)); return take(tx, b) }
+			cfg.Take = func(tx *stm.Tx, b Batch[vote]) error {
+				tx.Check(room.Get(tx))
+				require.NotEmpty(t, b.Facts)
+				return take(tx, b)
+			}
 			wire := pair{client(cfg), from(theirs.pool)}
 			_, err := pulling(ctx, func(ctx context.Context) error {
 				require.NoError(t, env.Sleep(ctx, leaseFor*3/2))
@@ -31,4 +38,79 @@ func TestFactIsTakenOnceAfterALeaseExpires(t *testing.T) {
 			return err
 		}).Err)
 	}
+}
+
+// Two peers bring the same fact. The first check of it takes some time, and then fails or succeeds.
+func TestOthersWaitWhileAFactIsVerified(t *testing.T) {
+	for name, c := range map[string]struct {
+		takes time.Duration
+		err   error
+		want  []time.Duration // when the checks begin
+	}{
+		"it is verified once":   {999 * time.Millisecond, nil, []time.Duration{0}},
+		"until the check fails": {300 * time.Millisecond, errForge, []time.Duration{0, 300 * time.Millisecond}},
+		"for at most a second":  {time.Minute, nil, []time.Duration{0, time.Second}},
+	} {
+		var began []time.Duration
+		require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+			ours, arrival := newNode(ctx, Limits{}), env.Now(ctx).Add(2*time.Millisecond)
+			cfg := ours.config()
+			cfg.Verify = func([]Read[vote]) error {
+				began = append(began, env.Now(ctx).Sub(arrival))
+				if len(began) > 1 {
+					return nil
+				}
+				return errors.Join(env.Sleep(ctx, c.takes), c.err)
+			}
+			wire := pair{client(cfg), saying(message(1, cast('a', 1, 0)))}
+			_, err := pulling(ctx, sleeping(2*time.Minute), wire, wire)
+			require.Len(t, ours.took.Load(ctx), 1, name)
+			return err
+		}).Err)
+		require.Equal(t, c.want, began, name)
+	}
+}
+
+func TestBatchHoldsEachNewFactOnce(t *testing.T) {
+	known, first, second := cast('a', 1, 0), cast('a', 2, 0), cast('a', 3, 0)
+	bulk := message(9, first, known, first, second)
+	bulk.Urgency = Bulk
+	var batch Batch[vote]
+	var verified []Read[vote]
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		cfg := newNode(ctx, Limits{}).config()
+		taken := stm.NewVar(Batch[vote]{})
+		cfg.After = func(_ *stm.Tx, peer p2p.PeerID) Cursor { return Cursor{50, uint64(len(peer)), 70} }
+		cfg.New = func(_ *stm.Tx, peer p2p.PeerID, f Read[vote]) bool { return peer == "0" && f.ID != known.ID }
+		cfg.Verify = func(facts []Read[vote]) error {
+			verified = facts
+			return nil
+		}
+		cfg.Take = func(tx *stm.Tx, b Batch[vote]) error {
+			taken.Set(tx, b)
+			return nil
+		}
+		_, err := pulling(ctx, sleeping(time.Second), pair{client(cfg), saying(message(3, known), bulk)})
+		batch = taken.Load(ctx)
+		return err
+	}).Err)
+	facts := []Read[vote]{{first, vote{'a', 2}}, {second, vote{'a', 3}}}
+	require.Equal(t, facts, verified)
+	require.Equal(t, Batch[vote]{Peer: "0", Urgency: Bulk, Facts: facts, At: Cursor{3, 1, 9}}, batch)
+}
+
+func TestErrorOfTakeEndsTheSessionWithoutBlame(t *testing.T) {
+	errDisk := errors.New("disk full")
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		theirs := newNode(ctx, Limits{})
+		require.NoError(t, theirs.say(ctx, Urgent, cast('a', 1, 0)))
+		cfg := newNode(ctx, Limits{}).config()
+		cfg.Take = func(*stm.Tx, Batch[vote]) error { return errDisk }
+		ended, err := pulling(ctx, sleeping(time.Minute), pair{client(cfg), from(theirs.pool)})
+		var v *p2p.Violation
+		require.ErrorIs(t, ended[0].pull, errDisk)
+		require.NotErrorAs(t, ended[0].pull, &v)
+		require.NotErrorIs(t, ended[0].serve, errEnough, "the peer learns of the end")
+		return err
+	}).Err)
 }

@@ -1,0 +1,129 @@
+package facts
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/table"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
+)
+
+func sleeping(d time.Duration) func(context.Context) error {
+	return func(ctx context.Context) error { return env.Sleep(ctx, d) }
+}
+
+// grant is a MsgGrant and the time at which the server read it.
+type grant struct {
+	MsgGrant
+	at time.Time
+}
+
+// granting runs a session in which the server spends each window on one of the messages, or on nothing for nil.
+// It returns the grants for these and the next, and how Pull has ended.
+func granting(t *testing.T, set func(*Config[vote]), answers ...*MsgFacts) (grants []grant, ended error) {
+	serve := func(ctx context.Context, c p2p.Conn) error {
+		s := p2p.NewSession(ctx, Protocol(), table.Responder, c)
+		_, err := s.Recv()
+		for i := 0; err == nil; i++ {
+			var m table.Message
+			if m, err = s.Recv(); err != nil {
+				break
+			}
+			grants = append(grants, grant{*m.(*MsgGrant), env.Now(ctx)})
+			if i == len(answers) {
+				return errors.Join(s.Flush(), env.Sleep(ctx, time.Hour))
+			}
+			if answers[i] != nil {
+				err = s.Send(answers[i])
+			}
+			err = errors.Join(err, s.Send(&MsgSpent{}))
+		}
+		return err
+	}
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		cfg := newNode(ctx, Limits{}).config()
+		set(&cfg)
+		sessions, err := pulling(ctx, sleeping(10*time.Minute), pair{client(cfg), serve})
+		ended = sessions[0].pull
+		return err
+	}).Err)
+	return grants, ended
+}
+
+func TestGrantFollowsTheConfig(t *testing.T) {
+	patience := func(d time.Duration) func(*Config[vote]) {
+		return func(c *Config[vote]) { c.Patience = func(*stm.Tx) time.Duration { return d } }
+	}
+	for name, c := range map[string]struct {
+		set  func(*Config[vote])
+		want MsgGrant
+	}{
+		"defaults":            {func(*Config[vote]) {}, MsgGrant{Facts: 4096, Bytes: 8 << 20}},
+		"the smallest window": {func(c *Config[vote]) { c.FactsMax, c.BytesMax = 1, 1 }, MsgGrant{Facts: 1, Bytes: 1}},
+		"whole milliseconds":  {patience(2900 * time.Microsecond), MsgGrant{Facts: FactsMax, Bytes: BytesMax, Patience: 2}},
+		"at most a second":    {patience(time.Hour), MsgGrant{Facts: FactsMax, Bytes: BytesMax, Patience: 1000}},
+		"at least none":       {patience(-time.Second), MsgGrant{Facts: FactsMax, Bytes: BytesMax}},
+	} {
+		grants, _ := granting(t, c.set)
+		require.Len(t, grants, 1, name)
+		require.Empty(t, grants[0].Filter, name)
+		grants[0].Filter = nil
+		require.Equal(t, c.want, grants[0].MsgGrant, name)
+	}
+}
+
+func TestWindowOutOfRangeIsRefused(t *testing.T) {
+	for _, c := range [][2]int{{-1, 1}, {FactsMax + 1, 1}, {1, -1}, {1, BytesMax + 1}} {
+		cfg := newNode(t.Context(), Limits{}).config()
+		cfg.FactsMax, cfg.BytesMax = c[0], c[1]
+		_, err := NewClient(cfg)
+		require.Error(t, err, c)
+	}
+}
+
+func TestRestDoublesUntilAWindowBringsSomethingNew(t *testing.T) {
+	const vain = 70 // enough to overflow a shift
+	answers := append(make([]*MsgFacts, vain), message(1, cast('a', 1, 0)), nil, nil, nil)
+	grants, _ := granting(t, func(*Config[vote]) {}, answers...)
+	var rests []time.Duration
+	for i := 2; i < len(grants); i++ { // the first two were granted together
+		rests = append(rests, grants[i].at.Sub(grants[i-1].at).Truncate(10*time.Millisecond)/time.Millisecond)
+	}
+	require.Equal(t, []time.Duration{20, 40, 80, 160, 320, 640, 1000}, rests[:7])
+	require.Equal(t, []time.Duration{1000, 0, 0, 20, 40}, rests[vain-2:])
+}
+
+// Two windows are granted ahead, each with the filter of its moment.
+func TestFactIsJudgedByTheFilterOfItsWindow(t *testing.T) {
+	rising := func(c *Config[vote]) {
+		height := stm.NewVar(uint64(0))
+		c.Filter = func(tx *stm.Tx) []byte {
+			height.Set(tx, height.Get(tx)+1)
+			return since(height.Get(tx))
+		}
+	}
+	first := message(1, cast('a', 1, 0))
+	_, ended := granting(t, rising, first, message(2, cast('a', 2, 0)))
+	require.ErrorIs(t, ended, errEnough)
+	_, ended = granting(t, rising, first, message(2, cast('b', 1, 0)))
+	require.ErrorIs(t, ended, ErrUnasked)
+	_, ended = granting(t, func(c *Config[vote]) {
+		rising(c)
+		c.Match = nil
+	}, first, message(2, cast('b', 1, 0)))
+	require.ErrorIs(t, ended, errEnough, "by default every fact matches")
+}
+
+func TestWindowMayBeUsedToItsLastByte(t *testing.T) {
+	for bytesMax, want := range map[int]error{200: errEnough, 199: ErrUnasked} {
+		_, ended := granting(t, func(c *Config[vote]) { c.BytesMax = bytesMax }, message(2, cast('a', 1, 100), cast('a', 2, 100)))
+		require.ErrorIs(t, ended, want)
+	}
+}
