@@ -148,3 +148,84 @@ func TestRoutesAreBounded(t *testing.T) {
 	}
 	require.Len(t, rs.byPeer, routesMax)
 }
+
+func TestRouteLivesOnOneRequestInEight(t *testing.T) {
+	untilMuted := func(r *route) (needless int) {
+		for ; !r.muted; needless++ {
+			settleRoutes([]announcement{{route: r}})
+		}
+		return needless
+	}
+	for name, c := range map[string]struct {
+		before   announcement
+		times    int
+		needless int
+	}{
+		"a new route":                {needless: 8},
+		"one request":                {announcement{asked: true}, 1, 15},
+		"a request for a repetition": {announcement{asked: true, swept: true}, 1, 15},
+		"at most 512":                {announcement{asked: true}, 100, 512},
+	} {
+		c.before.route = new(routes).named("a")
+		require.False(t, settleRoutes(slices.Repeat([]announcement{c.before}, c.times)), name)
+		require.Equal(t, c.needless, untilMuted(c.before.route), name)
+	}
+
+	muted, open := &route{muted: true}, &route{credit: 9}
+	settleRoutes(slices.Repeat([]announcement{{route: muted}}, 100))
+	require.True(t, settleRoutes([]announcement{{route: muted, asked: true}, {route: open}}), "a route has no debts")
+}
+
+func TestWaitForATurnGrowsWithThePeers(t *testing.T) {
+	for peers, longest := range map[int]time.Duration{0: 4 * time.Second, 10: 40 * time.Second, 1000: 2 * time.Minute} {
+		simulate(t, func(ctx context.Context) {
+			rs, now := routes{src: listing{peers: peers}}, env.Now(ctx)
+			var waits []time.Duration
+			for range 200 {
+				waits = append(waits, rs.nextTurn(ctx).Sub(now))
+			}
+			require.Less(t, slices.Min(waits), longest/10)
+			require.Greater(t, slices.Max(waits), longest*9/10)
+			require.Less(t, slices.Max(waits), longest)
+
+			acknowledged := []announcement{{swept: true}, {swept: true}, {swept: true, asked: true}, {}}
+			require.Equal(t, time.Second+time.Duration(2*max(peers, 1))*ms, rs.postpone(now.Add(time.Second), acknowledged).Sub(now))
+		})
+	}
+}
+
+// New IDs keep coming while a turn of several answers is under way.
+func TestTurnSharesItsAnswersAndIsNotBegunAgain(t *testing.T) {
+	withMutedRoute(t, func(r *relaying) {
+		last := r.add("a", 2*WindowMax)
+		require.Empty(t, r.round(false))
+		var held []uint64
+		for range 4 {
+			require.NoError(t, env.Sleep(r.ctx, turnWaitMax))
+			r.add("a", 1)
+			r.add("", WindowMax/2)
+			tickets := r.round(false)
+			require.Len(t, tickets, WindowMax)
+			held = append(held, tickets[:WindowMax/2]...)
+		}
+		require.Equal(t, last, held[len(held)-1])
+		require.Len(t, slices.Compact(held), 2*WindowMax)
+	})
+}
+
+// One answer has both: an ID that was held back, and a new one.
+func TestAnnouncementKeepsItsRouteInATurn(t *testing.T) {
+	withMutedRoute(t, func(r *relaying) {
+		r.add("a", 1)
+		require.Empty(t, r.round(false))
+		require.NoError(t, env.Sleep(r.ctx, longestTurn))
+		r.add("b", 1)
+		s := r.server
+		b, err := stm.Query(r.ctx, func(tx *stm.Tx) *batch { return s.next(tx, WindowMax) })
+		require.NoError(t, err)
+		require.Len(t, s.announce(r.ctx, b).IDs, 2)
+		require.Same(t, s.routes.named("a"), s.outstanding[0].route)
+		require.Same(t, s.routes.named("b"), s.outstanding[1].route)
+		require.Equal(t, []bool{true, false}, []bool{s.outstanding[0].swept, s.outstanding[1].swept})
+	})
+}
