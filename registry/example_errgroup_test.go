@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -13,6 +14,7 @@ import (
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
+	"github.com/synodkit/synod/sync/pipeline"
 )
 
 func fetch(ctx context.Context, url string) (string, error) {
@@ -100,44 +102,15 @@ func Example_fromErrgroupLimit() {
 	// Output: <nil> true
 }
 
-// goLimited waits for a permit and then starts job. The scope owns the permit, and gives it back if the job never runs.
-func goLimited(s *registry.Scope, limit *gate.Semaphore, name string, job func(context.Context) error) error {
-	take := func(ctx context.Context) (int, error) { return 1, limit.Acquire(ctx, 1) }
-	giveBack := func(ctx context.Context, n int) error {
-		return stm.Do(ctx, func(tx *stm.Tx) error {
-			limit.Release(tx, n)
-			return nil
-		})
-	}
-	permit, err := registry.Acquire(s, "permit", take, giveBack)
-	if err != nil {
+// As with SetLimit, the loop waits while two calls run, and the first error is returned.
+func Example_fromErrgroupLimitedLoop() {
+	ctx, urls := context.Background(), []string{"a", "b", "c", "d", "e"}
+	err := pipeline.Each(ctx, pipeline.Values(slices.Values(urls)), 2, func(ctx context.Context, url string) error {
+		_, err := fetch(ctx, url)
 		return err
-	}
-	s.Go(name, func(ctx context.Context) (err error) {
-		defer func() { err = errors.Join(err, permit.Release(ctx)) }()
-		return job(ctx)
 	})
-	return nil
-}
-
-// As with SetLimit, the loop waits. A failed job loses no permit.
-func Example_fromErrgroupLimitBeforeGo() {
-	limit := gate.NewSemaphore(2)
-	err := registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
-		for _, url := range []string{"a", "b", "c", "d", "e"} {
-			err := goLimited(s, limit, url, func(ctx context.Context) error {
-				_, err := fetch(ctx, url)
-				return err
-			})
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	free, _ := stm.Query(context.Background(), limit.Free)
-	fmt.Println(err != nil, free)
-	// Output: true 2
+	fmt.Println(err)
+	// Output: no route to b
 }
 
 // Instead of variables that each task writes: Fork, whose results are waited for one by one or together.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
+	"github.com/synodkit/synod/sync/pipeline"
 )
 
 // These tests run the patterns of docs/migrating/from-errgroup.md with a fault at each step.
@@ -85,13 +87,9 @@ func (r *faultyRun) limitInside(_ context.Context, s *registry.Scope) error {
 	return nil
 }
 
-func (r *faultyRun) limitBefore(_ context.Context, s *registry.Scope) error {
-	for range patternJobs {
-		if err := goLimited(s, r.limit, "job", r.job); err != nil {
-			return err
-		}
-	}
-	return nil
+func (r *faultyRun) limitedLoop(ctx context.Context, _ *registry.Scope) error {
+	jobs := pipeline.Values(slices.Values(make([]int, patternJobs)))
+	return pipeline.Each(ctx, jobs, 2, func(ctx context.Context, _ int) error { return r.job(ctx) })
 }
 
 func (r *faultyRun) results(ctx context.Context, s *registry.Scope) error {
@@ -183,12 +181,12 @@ func (r *faultyRun) check(ctx context.Context, pattern func(*faultyRun, context.
 
 func TestErrgroupPatternsLoseNothing(t *testing.T) {
 	for name, pattern := range map[string]func(*faultyRun, context.Context, *registry.Scope) error{
-		"tasks":             (*faultyRun).tasks,
-		"a limit inside":    (*faultyRun).limitInside,
-		"a limit before Go": (*faultyRun).limitBefore,
-		"results":           (*faultyRun).results,
-		"a daemon":          (*faultyRun).daemon,
-		"a resource":        (*faultyRun).resource,
+		"tasks":          (*faultyRun).tasks,
+		"a limit inside": (*faultyRun).limitInside,
+		"a limited loop": (*faultyRun).limitedLoop,
+		"results":        (*faultyRun).results,
+		"a daemon":       (*faultyRun).daemon,
+		"a resource":     (*faultyRun).resource,
 	} {
 		for _, fault := range []string{"fail", "panic", "cancel"} {
 			for seed := range uint64(4) {

@@ -13,8 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/registry"
-	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/sync/gate"
 )
 
 // These tests run the patterns for resources of docs/migrating/from-errgroup.md where their naive forms fail.
@@ -108,17 +106,4 @@ func TestAcceptPatternEndsWithItsScope(t *testing.T) {
 			return nil
 		}))
 	})
-}
-
-func TestLimitPatternReportsAPanicOfTheRelease(t *testing.T) {
-	limit := gate.NewSemaphore(1)
-	err := registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
-		return goLimited(s, limit, "job", func(ctx context.Context) error {
-			return stm.Do(ctx, func(tx *stm.Tx) error {
-				limit.Release(tx, 1) // a mistake, since the scope gives the permit back too
-				return nil
-			})
-		})
-	})
-	require.ErrorAs(t, err, new(*registry.PanicError))
 }

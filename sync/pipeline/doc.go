@@ -14,6 +14,8 @@
 //	batches := pipeline.Batch(checked, pipeline.BatchConfig[Tx]{Size: 100, Delay: time.Millisecond})
 //	err := batches(ctx, write)
 //
+// [Each] consumes a stream on several workers. It is a bounded parallel loop without results.
+//
 // # Concurrency
 //
 // Any number of tasks may put and take. A value wakes one of them, not all; [Batcher.Take] has the

@@ -30,6 +30,22 @@ func Example() {
 	// true
 }
 
+// At most two values are checked at once, and the first failure ends the loop.
+func ExampleEach() {
+	check := func(_ context.Context, port string) error {
+		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+			return fmt.Errorf("%s is no port", port)
+		}
+		return nil
+	}
+	for _, ports := range [][]string{{"22", "80", "443"}, {"22", "http", "443"}} {
+		fmt.Println(pipeline.Each(context.Background(), pipeline.Values(slices.Values(ports)), 2, check))
+	}
+	// Output:
+	// <nil>
+	// http is no port
+}
+
 func ExamplePool() {
 	squares := pipeline.NewPool(pipeline.PoolConfig{Workers: 3}, func(_ context.Context, n int) (int, error) { return n * n, nil })
 	err := registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {

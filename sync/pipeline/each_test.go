@@ -1,0 +1,201 @@
+package pipeline_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+	"weak"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/simtest"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/pipeline"
+	"github.com/synodkit/synod/sync/prop"
+)
+
+func TestEachBoundsItsCallsAndHoldsBackTheStream(t *testing.T) {
+	const values = 12
+	for workers, want := range map[int]int{0: 4, 1: 1, 3: 3} {
+		simtest.Check(t, func(ctx context.Context) error {
+			var calls [values]int
+			var produced, finished, running, mostRunning, mostUnfinished int
+			stream := func(ctx context.Context, emit func(int) error) error {
+				return count(values)(ctx, func(n int) error {
+					produced++
+					mostUnfinished = max(mostUnfinished, produced-finished)
+					return emit(n)
+				})
+			}
+			err := pipeline.Each(ctx, stream, workers, func(ctx context.Context, n int) error {
+				calls[n]++
+				running++
+				mostRunning = max(mostRunning, running)
+				err := env.Sleep(ctx, time.Hour>>n)
+				running--
+				finished++
+				return err
+			})
+			assert.Equal(t, [values]int{1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1}, calls)
+			assert.Equal(t, values, finished)
+			assert.Equal(t, want, mostRunning)
+			assert.Equal(t, want+1, mostUnfinished)
+			return err
+		}, simtest.Runs(5))
+	}
+}
+
+func TestEachRunsAsManyCallsAsItHasWorkers(t *testing.T) {
+	for workers, want := range map[int]int{0: runtime.GOMAXPROCS(0), 100: 100} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			sleep := func(ctx context.Context, _ int) error { return env.Sleep(ctx, time.Second) }
+			require.NoError(t, pipeline.Each(t.Context(), count(want), workers, sleep))
+			require.Equal(t, time.Second, time.Since(start))
+			require.NoError(t, pipeline.Each(t.Context(), count(want+1), workers, sleep))
+			require.Equal(t, 3*time.Second, time.Since(start))
+		})
+	}
+}
+
+// The third call ends the loop after a second. The two before it are slow to stop, and then fail too.
+func TestEachCancelsAndAwaitsTheOtherCalls(t *testing.T) {
+	for name, c := range map[string]struct {
+		end  func(context.CancelCauseFunc) error
+		want error
+	}{
+		"error":        {func(context.CancelCauseFunc) error { return io.EOF }, io.EOF},
+		"ErrClosed":    {func(context.CancelCauseFunc) error { return prop.ErrClosed }, prop.ErrClosed},
+		"cancellation": {func(cancel context.CancelCauseFunc) error { cancel(io.EOF); return nil }, io.EOF},
+		"panic":        {func(context.CancelCauseFunc) error { panic(io.EOF) }, io.EOF},
+		"Goexit":       {func(context.CancelCauseFunc) error { runtime.Goexit(); return nil }, registry.ErrGoexit},
+	} {
+		program := func(ctx context.Context) error {
+			var started atomic.Int32
+			start := env.Now(ctx)
+			running, cancel := env.WithCancelCause(ctx)
+			defer cancel(nil)
+			err := pipeline.Each(running, count(-1), 3, func(ctx context.Context, n int) error {
+				started.Add(1)
+				if n == 2 {
+					assert.NoError(t, env.Sleep(ctx, time.Second), name)
+					return c.end(cancel)
+				}
+				assert.ErrorIs(t, env.Sleep(ctx, time.Hour), c.want, name)
+				return errors.Join(io.ErrClosedPipe, env.Sleep(env.WithoutCancel(ctx), time.Minute))
+			})
+			assert.ErrorIs(t, err, c.want, name)
+			assert.Equal(t, name == "cancellation", errors.Is(err, context.Canceled), name)
+			assert.Equal(t, name == "panic", errors.As(err, new(*registry.PanicError)), name)
+			if name == "error" {
+				assert.Equal(t, io.EOF, err)
+			}
+			assert.EqualValues(t, 3, started.Load(), name)
+			assert.Equal(t, time.Second+time.Minute, env.Now(ctx).Sub(start), name)
+			return nil
+		}
+		synctest.Test(t, func(t *testing.T) { require.NoError(t, program(t.Context())) })
+		if name != "Goexit" { // it fails any simulation
+			simtest.Check(t, program, simtest.Runs(10))
+		}
+	}
+}
+
+func TestEachReturnsNilOnlyIfItSkippedNothing(t *testing.T) {
+	const values = 3
+	for last := int32(1); last <= values; last++ {
+		bothWorlds(t, func(ctx context.Context) error {
+			ctx, cancel := env.WithCancel(ctx)
+			defer cancel()
+			var calls atomic.Int32
+			err := pipeline.Each(ctx, count(values), 2, func(context.Context, int) error {
+				if calls.Add(1) == last {
+					cancel()
+				}
+				return nil
+			})
+			if err != nil || calls.Load() < values {
+				assert.ErrorIs(t, err, context.Canceled)
+			}
+			return nil
+		})
+	}
+}
+
+func TestEachFinishesTheValuesBeforeAnErrorOfTheStream(t *testing.T) {
+	for _, callErr := range []error{nil, io.ErrClosedPipe} {
+		simtest.Check(t, func(ctx context.Context) error {
+			stream := func(_ context.Context, emit func(int) error) error { return errors.Join(emit(1), io.EOF) }
+			err := pipeline.Each(ctx, stream, 2, func(ctx context.Context, _ int) error {
+				assert.NoError(t, env.Sleep(ctx, time.Second))
+				return callErr
+			})
+			assert.ErrorIs(t, err, cmp.Or(callErr, io.EOF))
+			return nil
+		}, simtest.Runs(5))
+	}
+}
+
+func TestEachEndsAStreamThatWaitsOrPanics(t *testing.T) {
+	simtest.Check(t, func(ctx context.Context) error {
+		waitForEver := func(ctx context.Context, _ int) error {
+			return stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry })
+		}
+		waits := func(ctx context.Context, emit func(int) error) error {
+			return errors.Join(emit(1), waitForEver(ctx, 0))
+		}
+		assert.Equal(t, io.EOF, pipeline.Each(ctx, waits, 2, func(context.Context, int) error { return io.EOF }))
+
+		panics := func(_ context.Context, emit func(int) error) error { panic(emit(1) == nil) }
+		assert.ErrorAs(t, pipeline.Each(ctx, panics, 2, waitForEver), new(*registry.PanicError))
+		return nil
+	}, simtest.Runs(10))
+}
+
+func TestEachCallsNothingWithoutValuesTimeOrWorkers(t *testing.T) {
+	fail := func(context.Context, int) error { panic("called") }
+	require.NoError(t, pipeline.Each(t.Context(), count(0), 2, fail))
+	require.ErrorIs(t, pipeline.Each(impatient(t), count(1), 2, fail), context.Canceled)
+	require.PanicsWithValue(t, "pipeline: workers is -1, minimum is 0", func() { _ = pipeline.Each(t.Context(), count(0), -1, fail) })
+}
+
+// One call is stuck, while the other workers pass all later values.
+func TestEachKeepsNoFinishedValues(t *testing.T) {
+	type parcel = [64]byte
+	const values, keptMax = 500, 16
+	measured, kept := make(chan struct{}), 0
+	stream := func(_ context.Context, emit func(*parcel) error) error {
+		defer close(measured)
+		err := emit(nil)
+		passed := make([]weak.Pointer[parcel], values)
+		for i := range passed {
+			v := new(parcel)
+			passed[i] = weak.Make(v)
+			err = errors.Join(err, emit(v))
+		}
+		runtime.GC()
+		runtime.GC() // empties the sync.Pools
+		for _, v := range passed {
+			if v.Value() != nil {
+				kept++
+			}
+		}
+		return err
+	}
+	require.NoError(t, pipeline.Each(t.Context(), stream, 3, func(_ context.Context, v *parcel) error {
+		if v == nil {
+			<-measured
+		}
+		return nil
+	}))
+	require.LessOrEqual(t, kept, keptMax)
+}
