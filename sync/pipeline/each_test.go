@@ -73,11 +73,17 @@ func TestEachCancelsAndAwaitsTheOtherCalls(t *testing.T) {
 		end  func(context.CancelCauseFunc) error
 		want error
 	}{
-		"error":        {func(context.CancelCauseFunc) error { return io.EOF }, io.EOF},
-		"ErrClosed":    {func(context.CancelCauseFunc) error { return prop.ErrClosed }, prop.ErrClosed},
-		"cancellation": {func(cancel context.CancelCauseFunc) error { cancel(io.EOF); return nil }, io.EOF},
-		"panic":        {func(context.CancelCauseFunc) error { panic(io.EOF) }, io.EOF},
-		"Goexit":       {func(context.CancelCauseFunc) error { runtime.Goexit(); return nil }, registry.ErrGoexit},
+		"error":     {func(context.CancelCauseFunc) error { return io.EOF }, io.EOF},
+		"ErrClosed": {func(context.CancelCauseFunc) error { return prop.ErrClosed }, prop.ErrClosed},
+		"cancellation": {func(cancel context.CancelCauseFunc) error {
+			cancel(io.EOF)
+			return nil
+		}, io.EOF},
+		"panic": {func(context.CancelCauseFunc) error { panic(io.EOF) }, io.EOF},
+		"Goexit": {func(context.CancelCauseFunc) error {
+			runtime.Goexit()
+			return nil
+		}, registry.ErrGoexit},
 	} {
 		program := func(ctx context.Context) error {
 			var started atomic.Int32
@@ -155,7 +161,10 @@ func TestEachEndsAStreamThatWaitsOrPanics(t *testing.T) {
 		}
 		assert.Equal(t, io.EOF, pipeline.Each(ctx, waits, 2, func(context.Context, int) error { return io.EOF }))
 
-		panics := func(_ context.Context, emit func(int) error) error { panic(emit(1) == nil) }
+		panics := func(_ context.Context, emit func(int) error) error {
+			_ = emit(1)
+			panic("bad row")
+		}
 		assert.ErrorAs(t, pipeline.Each(ctx, panics, 2, waitForEver), new(*registry.PanicError))
 		return nil
 	}, simtest.Runs(10))
@@ -168,15 +177,16 @@ func TestEachCallsNothingWithoutValuesTimeOrWorkers(t *testing.T) {
 	require.PanicsWithValue(t, "pipeline: workers is -1, minimum is 0", func() { _ = pipeline.Each(t.Context(), count(0), -1, fail) })
 }
 
-// One call is stuck, while the other workers pass all later values.
-func TestEachKeepsNoFinishedValues(t *testing.T) {
-	type parcel = [64]byte
-	const values, keptMax = 500, 16
-	measured, kept := make(chan struct{}), 0
+type parcel = [64]byte
+
+// parcelsKept returns how many of 500 values are still reachable after a loop has passed them. The
+// loop's first call is stuck meanwhile.
+func parcelsKept(t *testing.T, loop func(pipeline.Stream[*parcel], func(context.Context, *parcel) error) error) (kept int) {
+	measured := make(chan struct{})
 	stream := func(_ context.Context, emit func(*parcel) error) error {
 		defer close(measured)
 		err := emit(nil)
-		passed := make([]weak.Pointer[parcel], values)
+		passed := make([]weak.Pointer[parcel], 500)
 		for i := range passed {
 			v := new(parcel)
 			passed[i] = weak.Make(v)
@@ -191,11 +201,24 @@ func TestEachKeepsNoFinishedValues(t *testing.T) {
 		}
 		return err
 	}
-	require.NoError(t, pipeline.Each(t.Context(), stream, 3, func(_ context.Context, v *parcel) error {
+	require.NoError(t, loop(stream, func(_ context.Context, v *parcel) error {
 		if v == nil {
 			<-measured
 		}
 		return nil
 	}))
-	require.LessOrEqual(t, kept, keptMax)
+	return kept
+}
+
+// The results of Map show whether the pool keeps its finished jobs, which would make Each grow too.
+func TestEachAndMapKeepNoFinishedValues(t *testing.T) {
+	const keptMax = 16
+	require.LessOrEqual(t, parcelsKept(t, func(in pipeline.Stream[*parcel], f func(context.Context, *parcel) error) error {
+		return pipeline.Each(t.Context(), in, 3, f)
+	}), keptMax)
+	require.LessOrEqual(t, parcelsKept(t, func(in pipeline.Stream[*parcel], f func(context.Context, *parcel) error) error {
+		echo := func(ctx context.Context, v *parcel) (*parcel, error) { return v, f(ctx, v) }
+		results := pipeline.Map(in, pipeline.PoolConfig{Workers: 3, Capacity: 3, Unordered: true}, echo)
+		return results(t.Context(), func(*parcel) error { return nil })
+	}), keptMax)
 }

@@ -173,7 +173,12 @@ func TestCancelledNextLosesNothing(t *testing.T) {
 
 func TestInvalidConfigurationsPanic(t *testing.T) {
 	require.Panics(t, func() { pipeline.NewPool(pipeline.PoolConfig{Workers: -1}, identity) })
-	for _, cfg := range []pipeline.BatchConfig[int]{{}, {Size: 2, Capacity: 1}, {Size: 1, Delay: -1}, {Size: 1, WeightMax: 1}} {
+	require.Panics(t, func() { pipeline.NewPool(pipeline.PoolConfig{Capacity: -1}, identity) })
+	weigh := func(n int) int { return n }
+	for _, cfg := range []pipeline.BatchConfig[int]{
+		{}, {Size: 2, Capacity: 1}, {Size: 1, Delay: -1},
+		{Size: 1, WeightMax: 1}, {Size: 1, Weigh: weigh}, {Size: 1, Weigh: weigh, WeightMax: -1},
+	} {
 		require.Panics(t, func() { pipeline.NewBatcher(cfg) })
 	}
 }
