@@ -16,6 +16,13 @@ func TestCapacityAndTTLMustBePositive(t *testing.T) {
 	require.Panics(t, func() { New[int](Config[int]{Capacity: 1, TTL: 0}) })
 }
 
+func TestLimitsOfServeMustNotBeNegative(t *testing.T) {
+	require.Panics(t, func() { New[int](Config[int]{Capacity: 1, TTL: 1, LoadTimeout: -1}) })
+	require.PanicsWithValue(t, "cache: LoadTimeout is 0s and LoadsMax is -1, minimum is 0", func() {
+		New[int](Config[int]{Capacity: 1, TTL: 1, LoadsMax: -1})
+	})
+}
+
 func TestWeightDecidesHowManyValuesAreStored(t *testing.T) {
 	const capacity = 4
 	for weight, want := range map[int]int{-1: capacity, 0: capacity, 1: capacity, 2: 2, 3: 1, capacity: 1, capacity + 1: 0} {

@@ -106,3 +106,74 @@ func TestCallersTakeOverWhenServeEnds(t *testing.T) {
 	require.NoError(t, program(t.Context()))
 	simtest.Check(t, program)
 }
+
+func TestServedLoadHasItsOwnContext(t *testing.T) {
+	type callerKey struct{}
+	for timeout, want := range map[time.Duration]time.Duration{0: time.Minute, time.Hour: time.Hour} {
+		require.NoError(t, served(Config[int]{LoadTimeout: timeout}, func(ctx context.Context, c *Cache[int, int]) error {
+			assert.NoError(t, env.Sleep(ctx, time.Second))
+			var loading context.Context
+			_, err := c.Get(context.WithValue(ctx, callerKey{}, true), 0, func(ctx context.Context) (int, error) {
+				loading = ctx
+				return 0, nil
+			})
+			deadline, _ := loading.Deadline()
+			assert.Equal(t, want, deadline.Sub(env.Now(ctx)))
+			assert.Nil(t, loading.Value(callerKey{}))
+			assert.Error(t, loading.Err(), "its timer is released")
+			return err
+		}))
+	}
+}
+
+// Each Serve is stopped just as its loads arrive, and must not leave them counted for the next.
+func TestServeRunsAgainWithAllItsLoads(t *testing.T) {
+	simtest.Check(t, func(ctx context.Context) error {
+		c := New[int](Config[int]{Capacity: 1, TTL: time.Hour, LoadsMax: 2})
+		ended, cancel := env.WithCancel(ctx)
+		cancel()
+		for _, pause := range []time.Duration{0, 0, time.Second} {
+			running := 0
+			err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				if err := s.Daemon(ctx, "cache", c.Serve); err != nil {
+					return err
+				}
+				for key := range 3 {
+					_, _ = c.Get(ended, key, func(ctx context.Context) (int, error) {
+						running++
+						defer func() { running-- }()
+						return 0, env.Sleep(ctx, time.Hour)
+					})
+				}
+				if pause > 0 {
+					assert.NoError(t, env.Sleep(ctx, pause))
+					assert.Equal(t, 2, running)
+				}
+				return nil
+			})
+			assert.NoError(t, err)
+			assert.Zero(t, running)
+			assert.Zero(t, c.flights.Load(ctx).Len())
+		}
+		return nil
+	}, simtest.Runs(30))
+}
+
+func TestServeRuns1024LoadsByDefault(t *testing.T) {
+	require.NoError(t, served(Config[int]{}, func(ctx context.Context, c *Cache[int, int]) error {
+		ended, cancel := env.WithCancel(ctx)
+		cancel()
+		detached := 0
+		for key := range 1025 {
+			_, _ = c.Get(ended, key, func(ctx context.Context) (int, error) {
+				if ctx.Err() == nil {
+					detached++
+				}
+				return 0, env.Sleep(ctx, time.Hour)
+			})
+		}
+		err := env.Sleep(ctx, time.Second)
+		assert.Equal(t, 1024, detached)
+		return err
+	}))
+}
