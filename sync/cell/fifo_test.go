@@ -1,6 +1,7 @@
 package cell
 
 import (
+	"context"
 	"errors"
 	"testing"
 
@@ -34,4 +35,17 @@ func TestUndoneTakeStaysCheap(t *testing.T) {
 	for taken := range 3 {
 		require.Less(t, allocations(10_000, taken), 100.0, "after %d Takes", taken)
 	}
+}
+
+func TestDrainedMailboxKeepsNoKeys(t *testing.T) {
+	ctx, m := t.Context(), wordBox()
+	for _, word := range []string{"a", "b"} {
+		_, err := prop.Send(ctx, m, word)
+		require.NoError(t, err)
+		require.NoError(t, m.Work(ctx, func(context.Context, string) error { return nil }))
+	}
+	state := m.state.Load(ctx)
+	require.Nil(t, state.waiting)
+	require.Nil(t, state.busy)
+	require.Nil(t, state.order.keys)
 }

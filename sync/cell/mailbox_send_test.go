@@ -71,6 +71,14 @@ func TestChangeOfAFullMailboxWakesNoSenderOfAnotherKey(t *testing.T) {
 			go func() { _, _ = m.Send(t.Context(), word) }()
 			synctest.Wait()
 		}
+		require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error { // a key comes and goes before its sender runs
+			for _, word := range []string{"b", "a"} {
+				_, _ = m.Take(tx)
+				_, _ = m.Put(tx, word)
+			}
+			return nil
+		}))
+		synctest.Wait()
 		before := attempts.Load()
 		_, err := m.Send(t.Context(), "a")
 		require.NoError(t, err)

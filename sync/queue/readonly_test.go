@@ -8,13 +8,16 @@ import (
 
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/prop"
+	"github.com/synodkit/synod/sync/prop/proptest"
 	"github.com/synodkit/synod/sync/queue"
 )
 
 func TestRemoveWakesOnlyIfItRemoves(t *testing.T) {
 	for name, q := range map[string]*queue.Queue[int]{
-		"FIFO": queue.FIFO(4, queue.Wait[int]()),
-		"LIFO": queue.LIFO(4, queue.Wait[int]()),
+		"FIFO":      queue.FIFO(4, queue.Wait[int]()),
+		"LIFO":      queue.LIFO(4, queue.Wait[int]()),
+		"Priority":  queue.Priority(4, proptest.ByClass, queue.Wait[int]()),
+		"Unbounded": queue.Unbounded[int](new(queue.Gauge)),
 	} {
 		_, err := prop.Send(t.Context(), q, 1)
 		require.NoError(t, err)

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -13,6 +15,7 @@ import (
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simnode"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/prop"
 	"github.com/synodkit/synod/sync/queue"
 )
@@ -67,4 +70,78 @@ func TestLoopEndsWhileValuesAreReady(t *testing.T) {
 	next, err := prop.Recv(ctx, q)
 	require.NoError(t, err, "a single call that need not wait succeeds")
 	require.Equal(t, 1, next)
+}
+
+// reruns returns how often change makes the given number of waiting transactions run, in a bubble.
+func reruns(t *testing.T, waiters int, wait, change func(*stm.Tx) error) int {
+	var runs atomic.Int32
+	for range waiters {
+		go func() {
+			_ = stm.Do(t.Context(), func(tx *stm.Tx) error {
+				runs.Add(1)
+				return wait(tx)
+			})
+		}()
+		synctest.Wait()
+	}
+	runs.Store(0)
+	require.NoError(t, stm.Do(t.Context(), change))
+	synctest.Wait()
+	return int(runs.Load())
+}
+
+func operations(q *queue.Queue[int]) map[string]func(*stm.Tx) error {
+	return map[string]func(*stm.Tx) error{
+		"Put": func(tx *stm.Tx) error {
+			_, err := q.Put(tx, 1)
+			return err
+		},
+		"Reserve": func(tx *stm.Tx) error {
+			_, err := q.Reserve(tx)
+			return err
+		},
+		"Take": func(tx *stm.Tx) error {
+			_, err := q.Take(tx)
+			return err
+		},
+		"TakeFirst": func(tx *stm.Tx) error {
+			_, err := q.TakeFirst(tx, anyValue)
+			return err
+		},
+	}
+}
+
+func TestValueOrFreePlaceWakesOneOfManyWaiters(t *testing.T) {
+	const waiters = 20
+	synctest.Test(t, func(t *testing.T) {
+		for wait, change := range map[string]string{"Take": "Put", "TakeFirst": "Put", "Put": "Take", "Reserve": "Take"} {
+			all := shelves(t, 1)
+			if change == "Take" {
+				all = shelves(t, 1, 0)
+				delete(all, "chain") // it is never full
+			}
+			for name, q := range all {
+				runs := reruns(t, waiters, operations(q)[wait], operations(q)[change])
+				require.NotZero(t, runs, "%s of a %s", wait, name)
+				require.Less(t, runs, waiters/2, "%s of a %s", wait, name)
+			}
+		}
+	})
+}
+
+// A transaction that waits after an operation is woken by exactly those that would conflict with it.
+func TestPutAndTakeOfAHalfFullFIFODoNotConflict(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for first, second := range map[string]string{"Put": "Take", "Take": "Put"} {
+			for _, name := range []string{"ring", "chain"} {
+				ops := operations(shelves(t, 8, 1, 2, 3, 4)[name])
+				require.NoError(t, stm.Do(t.Context(), ops["Take"])) // the ring's head now knows of the other values
+				wait := func(tx *stm.Tx) error {
+					_ = ops[first](tx)
+					return stm.ErrRetry
+				}
+				require.Zero(t, reruns(t, 1, wait, ops[second]), "%s of a %s", first, name)
+			}
+		}
+	})
 }
