@@ -56,3 +56,26 @@ func TestLeasesAgreeWithAListAtAnySize(t *testing.T) {
 	})
 	require.NoError(t, err)
 }
+
+// With no other leases a lease is listed, and with many it is indexed.
+func TestLeaseOwnsItsKeysAndWakesAWaiterWhenItEnds(t *testing.T) {
+	for _, others := range []int{0, 40} {
+		for _, size := range []int{1, 40} {
+			_, err := simulate(1, func(ctx context.Context) error {
+				l, keys, start := gate.NewLeases[int]("leases"), slices.Repeat([]int{7}, size), env.Now(ctx)
+				require.NoError(t, do(ctx, func(tx *stm.Tx) {
+					require.Equal(t, start.Add(time.Minute), l.Take(tx, time.Minute, keys...).Until())
+					for range others {
+						l.Take(tx, time.Second, 7, 8)
+					}
+					l.Release(tx, nil)
+				}))
+				clear(keys)
+				err := do(ctx, func(tx *stm.Tx) { tx.Check(!l.Held(tx)(7)) })
+				require.Equal(t, time.Minute, env.Now(ctx).Sub(start))
+				return err
+			})
+			require.NoError(t, err)
+		}
+	}
+}

@@ -2,7 +2,9 @@ package gate_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -105,4 +107,74 @@ func TestTakerOfAPermitAloneNeedsItsOwnLine(t *testing.T) {
 	require.NoError(t, takeBesideIdleWorker(prop.NewLine("workers"), prop.NewLine("producers")))
 	shared := prop.NewLine("all")
 	require.ErrorAs(t, takeBesideIdleWorker(shared, shared), new(*sim.DeadlockError))
+}
+
+func TestOnlyTheLastCountWakesAWaitForALatch(t *testing.T) {
+	l := gate.NewLatch(2)
+	wait := func(tx *stm.Tx) { _ = l.Wait(tx) }
+	require.False(t, wakes(t, wait, l.CountDown))
+	require.True(t, wakes(t, wait, l.CountDown))
+	require.False(t, wakes(t, wait, l.CountDown))
+}
+
+// wakeCounter counts the calls of Err, which a transaction makes after each wait.
+type wakeCounter struct {
+	context.Context
+	calls *atomic.Int32
+}
+
+func (c wakeCounter) Err() error {
+	c.calls.Add(1)
+	return c.Context.Err()
+}
+
+func TestOnlyTheLastArrivalAtABarrierWakesTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, first := gate.NewBarrier(3), wakeCounter{t.Context(), new(atomic.Int32)}
+		for range 2 {
+			lasts := make(chan bool, 3)
+			var calls [2]int32
+			for i, ctx := range []context.Context{first, t.Context()} {
+				go func() {
+					last, _ := b.Await(ctx)
+					lasts <- last
+				}()
+				synctest.Wait()
+				calls[i] = first.calls.Load()
+				arrived, _ := stm.Query(t.Context(), b.Arrived)
+				require.Equal(t, i+1, arrived)
+			}
+			require.Equal(t, calls[0], calls[1])
+			require.Empty(t, lasts)
+			last, err := b.Await(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, []bool{true, false, false}, []bool{last, <-lasts, <-lasts})
+		}
+	})
+}
+
+func TestWaitForAPausedBucketSleepsUntilResume(t *testing.T) {
+	for name, ready := range map[string]func(*gate.LeakyBucket, *stm.Tx) bool{
+		"Empty": (*gate.LeakyBucket).Empty,
+		"Fill":  func(b *gate.LeakyBucket, tx *stm.Tx) bool { return b.Fill(tx, 2) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, b, start := t.Context(), gate.NewLeakyBucket(time.Second, 2), time.Now()
+			require.NoError(t, do(ctx, func(tx *stm.Tx) {
+				b.Pause(tx)
+				b.TopUp(tx, 2)
+			}))
+			go func() {
+				_ = env.Sleep(ctx, time.Minute)
+				_ = do(ctx, b.Resume)
+			}()
+			var runs atomic.Int32
+			require.NoError(t, do(ctx, func(tx *stm.Tx) {
+				runs.Add(1)
+				tx.Check(ready(b, tx))
+			}))
+			require.Equal(t, time.Minute+2*time.Second, time.Since(start), name)
+			require.Less(t, int(runs.Load()), 10, name)
+		})
+	}
 }

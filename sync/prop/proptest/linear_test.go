@@ -23,6 +23,7 @@ func TestLinearizable(t *testing.T) {
 		"overtaken":                     {[]Call{puts(1, 1, 2), puts(2, 3, 4), takes(2, 5, 6), takes(1, 7, 8)}, false},
 		"taken before it was put":       {[]Call{takes(1, 1, 2), puts(1, 3, 4)}, false},
 		"taken while it was put":        {[]Call{takes(1, 1, 3), puts(1, 2, 4)}, true},
+		"taken as it was put":           {[]Call{takes(1, 1, 2), puts(1, 2, 3)}, true},
 		"taken twice":                   {[]Call{puts(1, 1, 2), takes(1, 3, 5), takes(1, 4, 6)}, false},
 		"seen empty after a put":        {[]Call{puts(1, 1, 2), waits(3, 4)}, false},
 		"seen empty while it was put":   {[]Call{puts(1, 1, 4), waits(2, 3)}, true},
