@@ -1,0 +1,135 @@
+package request_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/mesh"
+	"github.com/synodkit/synod/p2p/middleware"
+	"github.com/synodkit/synod/p2p/request"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/simnet"
+)
+
+func TestFailedReplyEndsNoOtherCall(t *testing.T) {
+	runOn(t, simnet.Config{Jitter: trip / 2}, func(ctx context.Context, c *cluster) {
+		slow := registry.Fork(c.scope, "slow", func(ctx context.Context) (time.Duration, error) {
+			return c.call(ctx, "b", order{Sleep: 7 * trip})
+		})
+		_ = registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			for range 50 {
+				s.Go("fails", func(ctx context.Context) error {
+					_ = env.Sleep(ctx, time.Millisecond)
+					_, _ = c.call(ctx, "b", order{Fail: true})
+					return nil
+				})
+			}
+			return nil
+		})
+		_, err := slow.Wait(ctx)
+		require.NoError(t, err)
+	})
+}
+
+func TestCallDoesNotWaitForASessionThatCloses(t *testing.T) {
+	run(t, func(ctx context.Context, c *cluster) {
+		require.NoError(t, errors.Join(c.crowd(ctx, "b", 2, 0)...))
+		_ = env.Sleep(ctx, time.Second+trip/4)
+		began := env.Now(ctx)
+		require.NoError(t, errors.Join(c.crowd(ctx, "b", 2, 0)...))
+		require.Equal(t, trip, env.Now(ctx).Sub(began))
+	})
+}
+
+func TestSessionThatHasEndedGetsNoQuestion(t *testing.T) {
+	run(t, func(ctx context.Context, c *cluster) {
+		network, _ := c.Join(ctx, "d", simnet.NodeConfig{})
+		e, _ := request.NewEndpoint(ctx, c.scope, network, orders, func(_ context.Context, from p2p.PeerID, q order) (order, error) {
+			return order{N: q.N, At: "d", Text: string(from)}, nil
+		})
+		for range 3 { // the connection outlasts each mesh.Run
+			server := registry.Fork(c.scope, "d", func(ctx context.Context) (any, error) {
+				return nil, mesh.Run(ctx, mesh.Config{Network: network, Dial: []string{"a"}, Sessions: []mesh.Session{e.Session()}})
+			})
+			_, err := c.call(ctx, "d", order{})
+			require.NoError(t, err)
+			c.afterTrip(func(context.Context) { server.Cancel(nil) })
+			_, err = e.Call(ctx, "a", order{Sleep: 2 * trip})
+			require.ErrorIs(t, err, p2p.ErrGone)
+			require.NotErrorIs(t, err, context.Canceled)
+			_ = env.Sleep(ctx, trip)
+		}
+	})
+}
+
+func TestSpareSessionsCloseUnderALightLoad(t *testing.T) {
+	run(t, func(ctx context.Context, c *cluster) {
+		require.NoError(t, errors.Join(c.crowd(ctx, "b", 8, 0)...))
+		for range 20 { // each session could get a call in every second
+			c.takes(ctx, "b", trip)
+		}
+		for range 30 {
+			_, err := c.a.network.Open(ctx, "b", "/other")
+			require.NoError(t, err)
+		}
+	})
+}
+
+func TestPeerThatRefusesEveryStreamIsAskedRarely(t *testing.T) {
+	runOn(t, simnet.Config{}, func(ctx context.Context, c *cluster) {
+		network, _ := c.Join(ctx, "d", simnet.NodeConfig{})
+		streams := 0
+		c.scope.Go("d", func(ctx context.Context) error {
+			return mesh.Accept(ctx, network, func(in p2p.Incoming) {
+				streams++
+				in.Stream.Reset(p2p.CodeShutdown)
+			})
+		})
+		_, err := network.Connect(ctx, "a")
+		require.NoError(t, err)
+		require.NoError(t, env.Sleep(ctx, time.Hour))
+		require.Equal(t, 1, streams, "without a call, no session is opened again")
+		for _, err := range c.crowd(ctx, "d", 100, 0) {
+			require.Error(t, err)
+		}
+		require.LessOrEqual(t, streams, 1+100+int(within/trip), "a stream ends a call, or is followed by a pause")
+	})
+}
+
+func TestSessionsShareATapOneAtATime(t *testing.T) {
+	run(t, func(ctx context.Context, c *cluster) {
+		network, _ := c.Join(ctx, "d", simnet.NodeConfig{})
+		e, err := request.NewEndpoint(ctx, c.scope, network, orders, echo)
+		require.NoError(t, err)
+		busy, questions := false, 0
+		session := e.Session()
+		session.Start = middleware.Wrap(session.Start, middleware.Trace(func(ctx context.Context, m middleware.Message) {
+			require.False(t, busy)
+			busy = true
+			_ = env.Sleep(ctx, time.Millisecond)
+			busy = false
+			if m.Name == "Question" {
+				questions++
+			}
+		}))
+		c.scope.Go("d", func(ctx context.Context) error {
+			return mesh.Run(ctx, mesh.Config{Network: network, Dial: []string{"a"}, Sessions: []mesh.Session{session}})
+		})
+		require.NoError(t, registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			for range 8 {
+				s.Go("call", func(ctx context.Context) error {
+					_, err := e.Call(ctx, "a", order{})
+					return err
+				})
+			}
+			return nil
+		}))
+		require.Equal(t, 8, questions)
+	})
+}
