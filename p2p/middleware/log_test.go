@@ -18,3 +18,9 @@ func TestMessageIsLoggedByName(t *testing.T) {
 	logsink.To[middleware.Message](slog.NewJSONHandler(&out, nil), "")(t.Context(), middleware.Message{Peer: "p", Step: step})
 	require.Contains(t, out.String(), `"peer":"p","messageSpec":"Ping","protocol":"keepalive","state":"Idle","bytes":3`)
 }
+
+func TestMessageWithoutASpecificationIsLoggedAndHasAKind(t *testing.T) {
+	m := middleware.Message{Step: table.Step{Protocol: "keepalive", State: "Idle", Sent: true}, Took: 5}
+	require.Equal(t, "keepalive/Idle", m.Kind())
+	require.Contains(t, m.LogValue().String(), "sent=true took=5ns")
+}

@@ -3,6 +3,7 @@ package request_test
 import (
 	"context"
 	"errors"
+	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -210,5 +211,33 @@ func TestCancelledCallIsNotSent(t *testing.T) {
 			require.ErrorIs(t, err, request.ErrNotSent)
 			require.ErrorIs(t, err, context.Canceled)
 		}
+	})
+}
+
+func TestWaitingCallsAreSentInOrder(t *testing.T) {
+	run(t, func(ctx context.Context, c *cluster) {
+		var answered, want []int
+		require.NoError(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			for i := range 30 {
+				want = append(want, i)
+				s.Go("call", func(ctx context.Context) error {
+					_, err := c.call(ctx, "b", order{N: i})
+					answered = append(answered, i)
+					return err
+				})
+				_ = env.Sleep(ctx, time.Millisecond)
+			}
+			return nil
+		}))
+		require.Equal(t, want, answered)
+	})
+}
+
+func TestCallThatIsTakenLateStillHasItsTime(t *testing.T) {
+	run(t, func(ctx context.Context, c *cluster) {
+		require.NoError(t, errors.Join(c.crowd(ctx, "b", 16, 7*trip)...), "the second eight are sent before Within, and answered after it")
+		took, err := c.call(ctx, "nobody", order{})
+		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+		require.Equal(t, within, took)
 	})
 }

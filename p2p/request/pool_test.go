@@ -133,3 +133,71 @@ func TestSessionsShareATapOneAtATime(t *testing.T) {
 		require.Equal(t, 8, questions)
 	})
 }
+
+// The second crowd comes after the spare sessions have closed, and the third after all have failed.
+func TestEightCallsAreUnderWayAtOnceAgainAndAgain(t *testing.T) {
+	run(t, func(ctx context.Context, c *cluster) {
+		for travel, to := range abc[:2] {
+			for round := range 3 {
+				began := env.Now(ctx)
+				require.NoError(t, errors.Join(c.crowd(ctx, to, 16, trip)...))
+				require.Equal(t, 2*(trip+time.Duration(travel)*trip), env.Now(ctx).Sub(began), "to %s, round %d", to, round)
+				_ = env.Sleep(ctx, 5*time.Second)
+				if round == 1 {
+					_, err := c.call(ctx, to, order{Fail: true})
+					require.Error(t, err)
+				}
+			}
+		}
+	})
+}
+
+// scriptedPeer joins as "d", and passes each stream that a opens to handle.
+func (c *cluster) scriptedPeer(ctx context.Context, handle func(p2p.Incoming)) {
+	network, _ := c.Join(ctx, "d", simnet.NodeConfig{})
+	c.scope.Go("d", func(ctx context.Context) error { return mesh.Accept(ctx, network, handle) })
+	_, err := network.Connect(ctx, "a")
+	require.NoError(c, err)
+}
+
+// serve answers on a stream as "d", and calls ended afterwards.
+func (c *cluster) serve(in p2p.Incoming, ended func()) {
+	c.scope.Go("serve", func(ctx context.Context) error {
+		_ = orders.Serve(ctx, p2p.Conn{Stream: in.Stream}, func(ctx context.Context, q order) (order, error) {
+			return order{N: q.N, At: "d", Text: "a"}, env.Sleep(ctx, q.Sleep)
+		})
+		ended()
+		return nil
+	})
+}
+
+func TestSpareSessionsStayForASecondAfterAllWereBusy(t *testing.T) {
+	runOn(t, simnet.Config{}, func(ctx context.Context, c *cluster) {
+		open := 0
+		c.scriptedPeer(ctx, func(in p2p.Incoming) {
+			open++
+			c.serve(in, func() { open-- })
+		})
+		require.NoError(t, errors.Join(c.crowd(ctx, "d", 4, trip)...))
+		_ = env.Sleep(ctx, time.Second-1)
+		require.Equal(t, 4, open)
+		_ = env.Sleep(ctx, 2)
+		require.Equal(t, 1, open)
+	})
+}
+
+func TestSessionThatFailsUnusedDelaysTheNextBy100Milliseconds(t *testing.T) {
+	runOn(t, simnet.Config{}, func(ctx context.Context, c *cluster) {
+		refused := false
+		c.scriptedPeer(ctx, func(in p2p.Incoming) {
+			if refused {
+				c.serve(in, func() {})
+				return
+			}
+			refused = true
+			in.Stream.Reset(p2p.CodeShutdown)
+		})
+		_ = env.Sleep(ctx, 10*time.Millisecond)
+		c.takes(ctx, "d", 90*time.Millisecond)
+	})
+}

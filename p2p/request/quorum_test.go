@@ -93,3 +93,10 @@ func TestSlowPeerHoldsUpNoQuorum(t *testing.T) {
 		require.Empty(t, c.failed, "it is slow, but not late")
 	})
 }
+
+func TestQuorumSaysHowFarItGotBeforeItsContextEnded(t *testing.T) {
+	run(t, func(ctx context.Context, c *cluster) {
+		_, err := c.first(c.cancelledByNotSent(ctx), abc[:2], 2, order{At: "b", Sleep: trip})
+		require.EqualError(t, err, `request: kind "order" has no quorum after answers from 1 of 2 peers: `+context.Canceled.Error())
+	})
+}

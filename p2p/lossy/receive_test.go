@@ -1,0 +1,44 @@
+package lossy
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/p2ptest"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/topic"
+)
+
+func TestLossesAddUpAndTheLargestMessagePasses(t *testing.T) {
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		largest, hints := strings.Repeat("x", BytesMax), topic.New[[]byte](8)
+		heard, err := hearing(ctx, hints, CreditsMax, func(ctx context.Context) error {
+			return publish(ctx, hints, time.Second, largest+"x", largest+"x", largest, "next")
+		})
+		require.True(t, heard[0] == largest+" after 2 lost")
+		require.Equal(t, []string{"next after 0 lost"}, heard[1:])
+		return err
+	}).Err)
+	require.ErrorContains(t, Receive(t.Context(), p2p.Conn{}, CreditsMax+1, nil), "4097 credits")
+}
+
+func TestErrorOfTakeEndsTheSession(t *testing.T) {
+	refusal := errors.New("refused")
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		mine, theirs := p2ptest.Pipe(ctx)
+		_, err := theirs.Write(p2ptest.FrameOf(&MsgMessage{Body: []byte("hi")}))
+		require.NoError(t, err)
+		require.Equal(t, refusal, Receive(ctx, p2p.Conn{Stream: mine}, 2, func(*stm.Tx, topic.Item[[]byte]) error { return refusal }))
+		_, err = io.ReadAll(theirs)
+		require.ErrorAs(t, err, new(*p2p.ResetError))
+		return nil
+	}).Err)
+}
