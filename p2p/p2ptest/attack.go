@@ -93,10 +93,11 @@ func headAttacks(p *table.Protocol, state *table.State) []Attack {
 // bodyAttacks spoil one message.
 func bodyAttacks(state *table.State, spec *table.MessageSpec, good []byte) []Attack {
 	name := func(what string) string { return spec.Name + " " + what }
-	as := []Attack{{name("with a byte too many"), state.Name, Frame(spec.Tag, append(bytes.Clone(good[5:]), 0)...), Rest, p2p.Garbage}}
+	longer := p2p.Garbage // for a frame that has a byte more than the sample
 	if len(good)-4 >= state.BytesMax {
-		as[0].Want = p2p.Oversize
+		longer = p2p.Oversize
 	}
+	as := []Attack{{name("with a byte too many"), state.Name, Frame(spec.Tag, append(bytes.Clone(good[5:]), 0)...), Rest, longer}}
 	if len(good) == 5 {
 		return as
 	}
@@ -106,7 +107,7 @@ func bodyAttacks(state *table.State, spec *table.MessageSpec, good []byte) []Att
 		Attack{name("of noise"), state.Name, Frame(spec.Tag, bytes.Repeat([]byte{0xa5}, len(good)-5)...), Rest, p2p.Garbage},
 		Attack{name("of null"), state.Name, Frame(spec.Tag, 0xf6), Rest, p2p.Garbage},
 		Attack{name("cut short by a byte"), state.Name, Frame(spec.Tag, good[5:len(good)-1]...), Rest, p2p.Garbage},
-		Attack{name("of indefinite length"), state.Name, Frame(spec.Tag, append(append([]byte{0x9f}, good[6:]...), 0xff)...), Rest, p2p.Garbage},
+		Attack{name("of indefinite length"), state.Name, Frame(spec.Tag, append(append([]byte{0x9f}, good[6:]...), 0xff)...), Rest, longer},
 		Attack{name("left in the middle"), state.Name, part, Leave, p2p.Truncated},
 	)
 	if state.Timeout != table.Forever {

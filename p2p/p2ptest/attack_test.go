@@ -2,9 +2,12 @@ package p2ptest
 
 import (
 	"fmt"
+	"io"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -42,7 +45,7 @@ func tally(p *table.Protocol, victim table.Agency, state int) map[string]int {
 
 func TestAttacksCoverEveryWayToBreakAState(t *testing.T) {
 	require.Equal(t, map[string]int{"oversize": 3, "wrong tag": 1, "truncated": 3, "garbage": 6, "timeout": 5}, tally(counting(), table.Initiator, 1))
-	require.Equal(t, map[string]int{"oversize": 4, "wrong tag": 1, "truncated": 3, "garbage": 6}, tally(resting(), table.Responder, 0))
+	require.Equal(t, map[string]int{"oversize": 5, "wrong tag": 1, "truncated": 3, "garbage": 5}, tally(resting(), table.Responder, 0))
 	require.Equal(t, map[string]int{"out of agency": 4}, tally(counting(), table.Responder, 1))
 	require.Equal(t, map[string]int{"out of agency": 2}, tally(resting(), table.Responder, 1), "a request may come ahead")
 	require.Equal(t, map[string]int{"out of agency": 1}, tally(counting(), table.Responder, 2))
@@ -55,6 +58,10 @@ func TestAttacksCoverEveryWayToBreakAState(t *testing.T) {
 	for _, edge := range [][]byte{{0, 0, 0, 17}, {255, 255, 255, 255}, {0, 0, 0, 16, 1}, {0, 0, 0, 16, 255}} {
 		require.Contains(t, sent, edge)
 	}
+}
+
+func TestHostileSuiteAcceptsASampleThatFillsItsFrame(t *testing.T) {
+	HostileSuite(t, resting(), countingSamples()...)
 }
 
 func TestPathKeepsToTheTableAndItsRules(t *testing.T) {
@@ -115,6 +122,22 @@ func TestCostsHaveARowForEachKindOfAttack(t *testing.T) {
 	answer := len(FrameOf(samplesByTag()[1]))
 	require.Regexp(t, fmt.Sprintf(`^ *%d B .* 1 +leaves: truncated`, answer+1), rows[1])
 	require.Regexp(t, fmt.Sprintf(`^ *%d B .* 2 +bad tag: wrong tag`, answer+5), rows[2])
+}
+
+func TestTapePlaysItsBytesAndThenSilenceOrItsEnd(t *testing.T) {
+	for leaves, want := range map[bool]error{true: nil, false: os.ErrDeadlineExceeded} {
+		played, err := io.ReadAll(io.LimitReader(iotest.OneByteReader(&tape{left: []byte("ab"), leaves: leaves}), 3))
+		require.Equal(t, "ab", string(played))
+		require.Equal(t, want, err)
+	}
+}
+
+func TestMeterKeepsTheLargestBufferAndCountsTheBytes(t *testing.T) {
+	m := &meter{Stream: &tape{left: []byte("abc")}}
+	for _, size := range []int{1, 9, 2} {
+		_, _ = m.Read(make([]byte, size))
+	}
+	require.Equal(t, []int{9, 3}, []int{m.asked, m.got})
 }
 
 func TestSpoilChangesNumbersAndListsToTheirEdges(t *testing.T) {
