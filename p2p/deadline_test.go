@@ -68,6 +68,32 @@ func TestEachWaitHasItsOwnLimitWhateverCameBefore(t *testing.T) {
 	}
 }
 
+func TestDrippingBytesDoNotExtendALimit(t *testing.T) {
+	inScope(t, func(ctx context.Context, scope *registry.Scope) error {
+		mine, theirs := p2ptest.Pipe(ctx)
+		const text = "a byte in every second"
+		scope.Go("peer", func(ctx context.Context) error {
+			for _, b := range p2ptest.FrameOf(&Echoed{word{Text: text}}) {
+				_, _ = theirs.Write([]byte{b}) // it fails after the violation
+				require.NoError(t, env.Sleep(ctx, time.Second))
+			}
+			return nil
+		})
+		err := ask(start(ctx, table.Initiator, mine), text)
+		return check(kind(err) == p2p.Timeout, "ended by %v", err)
+	})
+}
+
+func TestCloseWaitsForExactlyItsLimit(t *testing.T) {
+	inScope(t, func(ctx context.Context, _ *registry.Scope) error {
+		mine, _ := p2ptest.Pipe(ctx)
+		began := env.Now(ctx)
+		require.ErrorIs(t, start(ctx, table.Initiator, mine).Close(time.Hour), os.ErrDeadlineExceeded)
+		require.Equal(t, time.Hour, env.Now(ctx).Sub(began))
+		return nil
+	})
+}
+
 func TestEachWriteHasItsOwnLimit(t *testing.T) {
 	inScope(t, func(ctx context.Context, scope *registry.Scope) error {
 		mine, theirs := simnet.NewLink(ctx, simnet.Config{WindowBytes: 3}).Pipe()

@@ -120,6 +120,12 @@ func TestNothingIsReadyOrReceivedUnlessThePeerHasAgency(t *testing.T) {
 	}
 }
 
+func TestWaitReturnsTheResultOfItsTransaction(t *testing.T) {
+	result, err := p2p.Wait(t.Context(), echoing(), func(*stm.Tx) bool { return true })
+	require.NoError(t, err)
+	require.True(t, result)
+}
+
 func TestCancelledWaitEndsItsSession(t *testing.T) {
 	ctx, cancel := env.WithCancelCause(t.Context())
 	s := start(ctx, table.Initiator, &script{})

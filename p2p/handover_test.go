@@ -51,9 +51,13 @@ func TestFailedSendEndsTheSource(t *testing.T) {
 	})
 }
 
-func TestClosedSourceEndsWithoutAnError(t *testing.T) {
+func TestAfterOurLastMessageASourceEndsAtClose(t *testing.T) {
 	withEchoSource(t, func(ctx context.Context, src *p2p.Source) {
-		require.NoError(t, errors.Join(src.Send(ctx, &Bye{}), src.Close(ctx, time.Second)))
+		require.NoError(t, src.Send(ctx, &Bye{}))
+		short, cancel := env.WithTimeout(ctx, time.Second)
+		defer cancel()
+		require.ErrorIs(t, second(stm.Atomically(short, src.Take)), context.DeadlineExceeded)
+		require.NoError(t, src.Close(ctx, time.Second))
 		require.Equal(t, prop.ErrClosed, second(stm.Atomically(ctx, src.Take)))
 		require.ErrorContains(t, src.Send(ctx, &Say{}), "not ours")
 	})

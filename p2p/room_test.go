@@ -154,3 +154,17 @@ func TestAnswersAreWrittenTogetherUntilTheirBatchIsOverdue(t *testing.T) {
 		})
 	}
 }
+
+func TestOverdueBatchLeavesAWithheldRequestUnwritten(t *testing.T) {
+	inScope(t, func(ctx context.Context, _ *registry.Scope) error {
+		stream := &script{chunks: [][]byte{bytes.Repeat(p2ptest.Frame(tagAnswer), 2)}}
+		s := p2p.NewSession(ctx, workload{askMax: 1 << 20, answerMax: 1 << 20}.protocol(), table.Initiator, p2p.Conn{Stream: stream})
+		small := &filler{tag: tagAsk}
+		require.NoError(t, errors.Join(s.Ahead(small), s.Ahead(small), second(s.Recv())))
+		require.True(t, s.Ready(), "the second answer ends where the buffer does")
+		require.NoError(t, errors.Join(s.Ahead(small), s.Ahead(&filler{tagAsk, 200 << 10}), env.Sleep(ctx, time.Second), second(s.Recv())))
+		require.Equal(t, 3*len(p2ptest.FrameOf(small)), len(stream.wrote))
+		_ = s.Close(0)
+		return nil
+	})
+}

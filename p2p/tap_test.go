@@ -45,6 +45,18 @@ func TestTapsAreToldOfEachMessageOnceAndInOrder(t *testing.T) {
 	}
 }
 
+func TestTapNamesTheStateFromWhichARequestIsSentAhead(t *testing.T) {
+	var states []table.StateID
+	note := func(_ *p2p.Session, st table.Step) error {
+		states = append(states, st.State)
+		return nil
+	}
+	s := p2p.NewSession(t.Context(), pipelined(), table.Initiator, p2p.Conn{Stream: &script{}, Tap: note})
+	require.NoError(t, s.Ahead(&Say{}))
+	require.NoError(t, s.Ahead(&Say{}))
+	require.Equal(t, []table.StateID{"Idle", "Idle"}, states)
+}
+
 func TestErrorOfATapEndsTheSessionBeforeTheMessagePasses(t *testing.T) {
 	refuse := func(*p2p.Session, table.Step) error { return errWhy }
 	later := func(*p2p.Session, table.Step) error {

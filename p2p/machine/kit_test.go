@@ -69,7 +69,7 @@ type rig struct {
 
 func withRig(t *testing.T, script func(r *rig)) { withSeededRig(t, 1, script) }
 
-func withSeededRig(t *testing.T, seed uint64, script func(r *rig)) {
+func withSeededRig(t *testing.T, seed uint64, script func(r *rig), options ...sim.Option) {
 	require.NoError(t, sim.Run(seed, func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			defer s.Stop()
@@ -85,7 +85,7 @@ func withSeededRig(t *testing.T, seed uint64, script func(r *rig)) {
 			script(r)
 			return errors.Join(errA, errB)
 		})
-	}).Err)
+	}, options...).Err)
 }
 
 func (r *rig) start() {

@@ -124,7 +124,7 @@ func TestLossesOnTheWayOutAreReportedWithTheirCause(t *testing.T) {
 
 func TestInboundStreamsAreEndedAndReportedWithTheirCause(t *testing.T) {
 	withRig(t, func(r *rig) {
-		r.config.MessageBytesMax = 3
+		r.config.MessageBytesMax, r.config.Tick = 3, time.Hour
 		r.start()
 		ended := func(stream p2p.Stream) error {
 			gone, err := stm.Query(r.ctx, stream.Gone)
@@ -135,12 +135,15 @@ func TestInboundStreamsAreEndedAndReportedWithTheirCause(t *testing.T) {
 		r.Equal(refused, ended(r.open("/other", nil)))
 		r.reported("b", "unknown peer or protocol")
 		r.Equal(io.EOF, ended(r.open(scriptedID, p2ptest.Frame(tagDone))))
+		r.sleep(2 * time.Second)
 		r.Empty(r.dropped, "an end in order is no loss")
 		r.open(scriptedID, slices.Concat(p2ptest.Frame(tagPart, 1, 2), p2ptest.Frame(tagPart, 3, 4)))
 		r.sleep(2 * time.Second)
 		r.reported("b", "at least 4 bytes")
 
 		stream := r.open(scriptedID, slices.Concat(p2ptest.Frame(tagPart, 1, 2), p2ptest.Frame(tagMessage, 3)))
+		r.sleep(48 * time.Hour)
+		r.Empty(r.dropped, "a sender may rest")
 		delete(r.book, "b")
 		_, err := stream.Write(p2ptest.Frame(tagMessage, 4))
 		r.NoError(err)

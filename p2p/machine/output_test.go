@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p/machine"
+	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/store"
 )
 
@@ -79,7 +80,9 @@ func TestFailedOutputEndsRunAndItsLaterPartsNeverHappen(t *testing.T) {
 		r.err = errBroke
 		r.start()
 		r.ErrorIs(r.end(), errBroke)
-		r.ErrorIs(r.runner.Do(r.ctx, func() error { return nil }), machine.ErrStopped)
+		for range 1025 { // more than may wait
+			r.Equal(machine.ErrStopped, r.runner.Do(r.ctx, func() error { return nil }))
+		}
 		r.ErrorContains(r.runner.Run(r.ctx), "called twice")
 	})
 }
@@ -131,6 +134,20 @@ func TestDoNeverRunsItsFunctionAfterItHasReturned(t *testing.T) {
 	})
 }
 
+func TestCallsOfOneStepGetTheirOwnResults(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.outputs = []machine.Output{{Then: func(ctx context.Context) error { return env.Sleep(ctx, time.Second) }}}
+		r.start()
+		for _, result := range []error{nil, errBroke, nil} {
+			r.scope.Go("call", func(ctx context.Context) error {
+				r.Equal(result, r.runner.Do(ctx, func() error { return result }))
+				return nil
+			})
+		}
+		r.sleep(2 * time.Second)
+	})
+}
+
 // The message to itself makes the next step fail, perhaps before the caller of Do has woken.
 func TestDoReportsItsOutcomeEvenIfTheRunnerStopsRightAfterwards(t *testing.T) {
 	for seed := range uint64(30) {
@@ -139,7 +156,7 @@ func TestDoReportsItsOutcomeEvenIfTheRunnerStopsRightAfterwards(t *testing.T) {
 			r.start()
 			r.send("a", []byte("bad"))
 			r.ErrorIs(r.end(), errBroke)
-		})
+		}, sim.SlowTasks(0.1, 10*time.Millisecond))
 	}
 }
 

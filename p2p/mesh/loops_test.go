@@ -53,25 +53,29 @@ func TestKeepConnectedDialsOncePerConnectionAndNeverItself(t *testing.T) {
 	})
 }
 
+// The first dial hangs, and the others fail at once.
 func TestDialHasTenSecondsAndIsRepeatedWithinTwo(t *testing.T) {
 	simulate(t, func(w world) {
-		began, ended := env.Now(w.ctx), env.Now(w.ctx)
-		hanging := stub{Network: w.join("a"), connect: func(ctx context.Context) error {
-			began = env.Now(ctx)
-			w.LessOrEqual(began.Sub(ended), 2*time.Second)
-			return env.Sleep(ctx, time.Hour)
+		var ends []time.Time
+		network := stub{Network: w.join("a"), connect: func(ctx context.Context) error {
+			if len(ends) == 0 {
+				return env.Sleep(ctx, time.Hour)
+			}
+			return errBroke
 		}}
+		began := env.Now(w.ctx)
 		short, cancel := env.WithTimeout(w.ctx, time.Minute)
 		defer cancel()
-		var took []time.Duration
-		err := mesh.KeepConnected(short, hanging, "b", func(_ p2p.PeerID, err error) {
-			w.ErrorIs(err, context.DeadlineExceeded)
-			ended = env.Now(w.ctx)
-			took = append(took, ended.Sub(began))
+		err := mesh.KeepConnected(short, network, "b", func(_ p2p.PeerID, err error) {
+			w.Error(err)
+			ends = append(ends, env.Now(w.ctx))
 		})
 		w.ErrorIs(err, context.DeadlineExceeded)
-		w.Len(took, 6)
-		w.Equal(10*time.Second, took[0])
+		w.Equal(10*time.Second, ends[0].Sub(began))
+		for i, end := range ends[1:] {
+			w.LessOrEqual(end.Sub(ends[i]), 2*time.Second)
+		}
+		w.InDelta(38, len(ends), 8, "most pauses last 1 to 2 s")
 	})
 }
 

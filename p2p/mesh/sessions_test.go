@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/trace"
 )
 
@@ -143,13 +144,22 @@ func TestFurtherSessionsAlwaysReplaceTheOldest(t *testing.T) {
 		b := w.join("b")
 		_, err := b.Connect(w.ctx, "a")
 		w.NoError(err)
+		var streams []p2p.Stream
 		for range 9 { // they arrive together, before a replaced task has ended
 			for _, id := range mesh.Protocols(sessions) {
-				_, err := b.Open(w.ctx, "a", id)
+				stream, err := b.Open(w.ctx, "a", id)
 				w.NoError(err)
+				streams = append(streams, stream)
 			}
 		}
 		w.settle()
 		w.Equal(2+1, a.open)
+		var open []int
+		for i, stream := range streams {
+			if gone, _ := stm.Query(w.ctx, stream.Gone); gone == nil {
+				open = append(open, i)
+			}
+		}
+		w.Equal([]int{14, 16, 17}, open, "the last two of x, and the last of y")
 	})
 }

@@ -94,3 +94,20 @@ func TestPeerThatOnlyServesIsFoundAfterThePause(t *testing.T) {
 		w.Equal(1, theirs.open)
 	})
 }
+
+func TestSessionOfAnotherPeerEndsNoPause(t *testing.T) {
+	simulate(t, func(w world) {
+		attempts := map[string]int{}
+		sessions := append(new(counter).sessions("x"), new(counter).sessions("y")...)
+		sessions[1].Start = func(_ context.Context, c p2p.Conn) error {
+			attempts[string(c.Peer)]++
+			return p2p.ErrProtocol
+		}
+		w.run("a", mesh.Config{Sessions: sessions, UnsupportedPause: time.Hour})
+		w.run("b", mesh.Config{Dial: []string{"a"}})
+		w.settle()
+		w.run("c", mesh.Config{Sessions: new(counter).sessions("x"), Dial: []string{"a"}})
+		w.settle()
+		w.Equal(1, attempts["b"])
+	})
+}

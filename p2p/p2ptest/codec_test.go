@@ -20,6 +20,7 @@ const (
 	refusedNumber = iota + 1
 	misreadNumber
 	miswrittenNumber
+	misreadAs // and written back as misreadNumber, so that only the values differ
 )
 
 func (*quirky) Tag() byte                           { return 0 }
@@ -30,7 +31,7 @@ func (m *quirky) AppendCBOR(b []byte) ([]byte, error) {
 	switch m.N {
 	case miswrittenNumber:
 		return append(b, 0x81, 0), nil
-	case 20:
+	case misreadAs:
 		return append(b, 0x81, misreadNumber), nil
 	}
 	return append(b, 0x81, m.N), nil
@@ -42,7 +43,7 @@ func (m *quirky) ParseCBOR(b []byte) error {
 	case refusedNumber:
 		return errors.New("refused")
 	case misreadNumber:
-		m.N = 20
+		m.N = misreadAs
 	}
 	return err
 }

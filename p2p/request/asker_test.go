@@ -37,3 +37,14 @@ func TestAskerWaitsFiveSecondsForThePeersEnd(t *testing.T) {
 	require.ErrorIs(t, report.Err, os.ErrDeadlineExceeded)
 	require.Equal(t, 5*time.Second, report.Elapsed)
 }
+
+func TestAnswerIsDueWithinTheKindsTime(t *testing.T) {
+	report := sim.Run(1, func(ctx context.Context) error {
+		mine, _ := p2ptest.Pipe(ctx)
+		_, err := balances.Start(ctx, p2p.Conn{Stream: mine}).Ask(balanceOf{})
+		return err
+	})
+	require.ErrorAs(t, report.Err, new(*p2p.Violation))
+	require.GreaterOrEqual(t, report.Elapsed, balances.Within)
+	require.LessOrEqual(t, report.Elapsed, balances.Within*5/4)
+}

@@ -93,7 +93,7 @@ type (
 		*Loop
 		N int
 	}
-	emptyLoop struct{ *emptyLoop }
+	EmptyLoop struct{ *EmptyLoop }
 	Number    int
 	number    int
 	tree      struct{ Children []tree }
@@ -102,6 +102,8 @@ type (
 		chain.Point
 		stamp uint64
 	}
+	// counter is an item without an exported field.
+	counter struct{ n uint64 }
 	// newer overrides the encoding that it would inherit.
 	newer struct {
 		version1
@@ -111,6 +113,8 @@ type (
 
 func (s stamped) AppendCBOR(b []byte) ([]byte, error) { return cbor.AppendUint(b, s.stamp), nil }
 func (s *stamped) ReadCBOR(r *cbor.Reader)            { cbor.SetUint(r, &s.stamp) }
+func (c counter) AppendCBOR(b []byte) ([]byte, error) { return cbor.AppendUint(b, c.n), nil }
+func (c *counter) ReadCBOR(r *cbor.Reader)            { cbor.SetUint(r, &c.n) }
 func (*newer) AppendCBOR(b []byte) ([]byte, error)    { return b, nil }
 
 func TestAppendBodyFindsALossAtAnyPlace(t *testing.T) {
@@ -121,9 +125,17 @@ func TestAppendBodyFindsALossAtAnyPlace(t *testing.T) {
 		"field [].units of map[string]":          map[string]coin{"a": {units: 1}},
 		"field [0].units of [1]":                 [1]coin{{units: 1}},
 		"field Coin.units of":                    &struct{ Coin }{coin{units: 1}},
-		"field coin.units of":                    &struct{ coin }{coin{units: 1}},
-		"does not call AppendCBOR":               &struct{ S stamped }{stamped{stamp: 1}},
-		"cyclic":                                 loop,
+		"field counter.n of": &struct {
+			counter
+			version1 // with a second AppendCBOR, the struct itself has none
+		}{counter: counter{1}},
+		"field coin.units of":      &struct{ coin }{coin{units: 1}},
+		"does not call AppendCBOR": &struct{ S stamped }{stamped{stamp: 1}},
+		"cyclic":                   loop,
+		"field Seal of": &struct {
+			*chain.Header
+			Seal int
+		}{Header: &chain.Header{}, Seal: 1},
 		"field Port of": &struct {
 			netip.Addr
 			Port int
@@ -145,9 +157,9 @@ func TestAppendBodyFindsALossAtAnyPlace(t *testing.T) {
 		&newer{Added: 1},
 		&struct {
 			Coins []coin
-			local int
+			local coin
 			Bytes []byte
-		}{local: 1, Bytes: []byte{1}},
+		}{local: coin{units: 1}, Bytes: []byte{1}},
 	} {
 		_, err := table.AppendBody(nil, v)
 		require.NoError(t, err, "%T", v)
@@ -158,7 +170,7 @@ func TestAppendBodyFindsALossAtAnyPlace(t *testing.T) {
 func TestOnlyFieldsWithDataCountBesideAnInheritedEncoding(t *testing.T) {
 	fields := reflect.TypeOf(struct {
 		sync.Mutex
-		emptyLoop
+		EmptyLoop
 		number
 		Excluded int `cbor:"-"`
 		local    Record
@@ -167,6 +179,7 @@ func TestOnlyFieldsWithDataCountBesideAnInheritedEncoding(t *testing.T) {
 		deepID
 		netip.Addr
 		stamped
+		counter
 		Named sync.Mutex
 	}{})
 	var carried []string
@@ -175,7 +188,7 @@ func TestOnlyFieldsWithDataCountBesideAnInheritedEncoding(t *testing.T) {
 			carried = append(carried, f.Name)
 		}
 	}
-	require.Equal(t, []string{"Number", "Record", "deepID", "Addr", "stamped", "Named"}, carried)
+	require.Equal(t, []string{"Number", "Record", "deepID", "Addr", "stamped", "counter", "Named"}, carried)
 
 	type wrapped struct{ version2 }
 	type shallowest struct {
