@@ -124,6 +124,7 @@ func (src *Source) finish(tx *stm.Tx, why error) {
 }
 
 // Take is the next message. After the last it fails with the session's final error, or with prop.ErrClosed if the protocol has ended in order.
+// If the last message was ours, Take waits until Close is called.
 func (src *Source) Take(tx *stm.Tx) (table.Message, error) {
 	m, err := src.in.Take(tx)
 	if errors.Is(err, prop.ErrClosed) {
