@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -14,6 +15,19 @@ func TestOwnedDropsGarbageAgainAfterAllWasGarbage(t *testing.T) {
 		s.own(func() uintptr { return 0 })
 		require.LessOrEqual(t, len(s.owned.vars), ownedMin)
 	}
+}
+
+func TestOwnedLooksForGarbageInLinearTime(t *testing.T) {
+	const vars = 1000
+	var s Scope
+	looks := 0
+	for range vars {
+		s.own(func() uintptr {
+			looks++
+			return 1
+		})
+	}
+	require.Less(t, looks, 4*vars)
 }
 
 func TestOnlyDeepScopesAreCheckpoints(t *testing.T) {
@@ -88,5 +102,27 @@ func TestLateWaitStartsNoWaker(t *testing.T) {
 		end(e)
 		e.useWaker(e.more.Load())
 		require.Nil(t, s.waker.watched, name)
+	}
+}
+
+// A wait under a watched context asks the waker, not the context, whether it has a deadline.
+func TestEachKindOfTaskGetsAWakerThatEndsWithIt(t *testing.T) {
+	limited, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	for _, k := range []kind{task, daemon} {
+		for outer, hasDeadline := range map[context.Context]bool{t.Context(): false, limited: true} {
+			s := open(outer, 0, nil)
+			e := s.entryWithContext(k, "waiter", 0)
+			require.Nil(t, s.place(e, 0))
+			for range wakerAfter {
+				e.waiting()
+			}
+			watched := e.waiting().Watched(e.Done())
+			require.NotNil(t, watched)
+			require.Equal(t, hasDeadline, watched.HasDeadline)
+			e.endWaker(&e.more.Load().waker)
+			require.Nil(t, e.waiting().Watched(e.Done()))
+			s.ending.end(nil)
+		}
 	}
 }

@@ -41,6 +41,7 @@ func TestMoveToTheOwnerKeepsTheOrderOfReleases(t *testing.T) {
 
 func TestOrderedStopNeedsAPositiveTimeout(t *testing.T) {
 	require.Panics(t, func() { registry.WithOrderedStop(0) })
+	require.Panics(t, func() { registry.WithOrderedStop(-1) })
 	for want, option := range map[bool]registry.Option{true: registry.WithOrderedStop(1), false: registry.WithGrace(1)} {
 		simulated(t, func(ctx context.Context, t require.TestingT) {
 			require.NoError(t, registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {

@@ -141,6 +141,27 @@ var suspects = []struct {
 			func(ctx context.Context, _ int) error { return env.Sleep(ctx, 24*time.Hour) })
 		return errors.Join(err, errBoom)
 	}},
+	{"a release that goes on after a normal end", false, func(_ context.Context, s *registry.Scope) error {
+		return holdUntilClosed(s, doNothing, deafFor(24*time.Hour, nil))
+	}},
+	{"the younger of two scopes below works", false, func(ctx context.Context, s *registry.Scope) error {
+		a := flagOf(s, "a")
+		s.Go("younger", func(ctx context.Context) error {
+			_ = env.Sleep(ctx, time.Second)
+			return registry.Run(ctx, func(ctx context.Context, _ *registry.Scope) error { return env.Sleep(ctx, 24*time.Hour) })
+		})
+		return registry.Run(ctx, func(ctx context.Context, _ *registry.Scope) error { return until(ctx, a) })
+	}},
+	{"a body that has waited before is in a scope whose grace runs", false, func(ctx context.Context, s *registry.Scope) error {
+		a := flagOf(s, "a")
+		s.Go("opener", func(ctx context.Context) error { return errors.Join(env.Sleep(ctx, time.Second), raise(ctx, a)) })
+		_ = until(ctx, a)
+		b := flagOf(s, "b")
+		return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			s.Go("deaf", func(ctx context.Context) error { return deaf(ctx, b) })
+			return errBoom
+		}, registry.WithGrace(24*time.Hour))
+	}},
 	{"a scope below is cancelled, with a deaf task", true, func(ctx context.Context, s *registry.Scope) error {
 		a := flagOf(s, "a")
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/seam"
 	"github.com/synodkit/synod/registry"
 )
 
@@ -37,4 +38,20 @@ func TestPanicOfTheTracerAtAStartEndsTheScope(t *testing.T) {
 			return nil
 		}, tracer)
 	})
+}
+
+// Packages such as sync/event start tasks through a function, and would otherwise wait for them for ever.
+func TestStarterOfARefusedTaskIsTold(t *testing.T) {
+	require.NoError(t, registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+		s.Stop()
+		fork := func(name string, f func(context.Context) error) {
+			registry.Fork(s, name, func(ctx context.Context) (int, error) { return 0, f(ctx) })
+		}
+		for _, start := range []func(string, func(context.Context) error){s.Go, fork} {
+			var refusal error
+			seam.Spawn(start, "late", doNothing, func(_ context.Context, err error) { refusal = err })
+			require.ErrorAs(t, refusal, new(*registry.ClosedError))
+		}
+		return nil
+	}))
 }

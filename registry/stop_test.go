@@ -173,3 +173,20 @@ func TestOrderedStopCancelsTheRestAtItsTimeout(t *testing.T) {
 		require.Equal(t, []string{"writer", "server"}, ended)
 	}
 }
+
+func TestOrderedDaemonHasNoDeadlineButAForkedTaskHas(t *testing.T) {
+	simulated(t, func(ctx context.Context, t require.TestingT) {
+		ctx, cancel := env.WithTimeout(ctx, time.Second)
+		defer cancel()
+		limited := true
+		require.ErrorIs(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			registry.Supervise(s, "daemon", registry.Restart{}, func(ctx context.Context) error {
+				_, limited = ctx.Deadline()
+				return nil
+			})
+			registry.Fork(s, "fork", func(ctx context.Context) (int, error) { return 0, never(ctx) })
+			return nil
+		}, registry.WithOrderedStop(time.Hour)), context.DeadlineExceeded)
+		require.False(t, limited)
+	})
+}

@@ -35,7 +35,7 @@ func (r *recorder) end() {
 // few tries are enough for what does not end at all.
 const few = 40
 
-func TestMain(m *testing.M) { NoLeaks(m) }
+func TestMain(m *testing.M) { NoLeaks(m, "registrytest.excused") }
 
 func TestCleanTestPasses(t *testing.T) {
 	r := &recorder{TB: t}

@@ -1,0 +1,101 @@
+package registry_test
+
+import (
+	"context"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/trace"
+)
+
+func TestHandleIsGoneOnceItsReleaseHasBegun(t *testing.T) {
+	var h *registry.Handle[int]
+	require.NoError(t, registry.Run(t.Context(), func(_ context.Context, outer *registry.Scope) error {
+		return registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) (err error) {
+			h, err = registry.Acquire(s, "file", func(context.Context) (int, error) { return 0, nil },
+				func(ctx context.Context, _ int) error {
+					mustPanic[*registry.UseError](t, func() { h.Value() })
+					require.ErrorIs(t, h.Move(outer), registry.ErrReleased)
+					return nil
+				})
+			return err
+		})
+	}))
+}
+
+func TestReleaseHasTheValuesOfItsScopeAndTheWholeGrace(t *testing.T) {
+	simulated(t, func(ctx context.Context, t require.TestingT) {
+		require.NoError(t, registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			return holdUntilClosed(s, doNothing, func(ctx context.Context) error {
+				deadline, _ := ctx.Deadline()
+				require.Equal(t, time.Minute, deadline.Sub(env.Now(ctx)))
+				require.Equal(t, "root", registry.Path(ctx))
+				return nil
+			})
+		}, registry.WithName("root"), registry.WithGrace(time.Minute)))
+	})
+}
+
+func TestClosingWaitsForAReleaseThatAnotherTaskHasBegun(t *testing.T) {
+	simulated(t, func(ctx context.Context, t require.TestingT) {
+		var h history
+		require.NoError(t, registry.Run(ctx, func(ctx context.Context, outer *registry.Scope) error {
+			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				require.NoError(t, holdUntilClosed(s, doNothing, h.closes("older", nil)))
+				slow, err := registry.Acquire(s, "slow", func(context.Context) (int, error) { return 0, nil },
+					func(ctx context.Context, _ int) error {
+						defer h.add("slow")
+						return env.Sleep(ctx, time.Hour)
+					})
+				require.NoError(t, err)
+				outer.Go("releasing", slow.Release)
+				return env.Sleep(ctx, time.Second)
+			})
+		}))
+		require.Equal(t, "slow older", h.String())
+	})
+}
+
+func TestRefusedResourceLeavesTheStackAsItIs(t *testing.T) {
+	var h history
+	require.NoError(t, registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+		require.NoError(t, holdUntilClosed(s, doNothing, h.closes("held", nil)))
+		stop := func(context.Context) error {
+			s.Stop()
+			return nil
+		}
+		return holdUntilClosed(s, stop, h.closes("refused", nil))
+	}))
+	require.Equal(t, "refused held", h.String())
+}
+
+func TestGoexitClosesTheScopeAndIsReported(t *testing.T) {
+	exit := func(context.Context) error {
+		runtime.Goexit()
+		return nil
+	}
+	for want, body := range map[string]scopeBody{
+		"failed root : root: ":                       func(ctx context.Context, _ *registry.Scope) error { return exit(ctx) },
+		"failed root resource: releasing resource: ": func(_ context.Context, s *registry.Scope) error { return holdUntilClosed(s, doNothing, exit) },
+	} {
+		var h history
+		var events trace.Recorder[registry.Event]
+		exited := make(chan struct{})
+		go func() {
+			defer close(exited)
+			_ = registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+				_ = holdUntilClosed(s, doNothing, h.closes("released", nil))
+				return body(ctx, s)
+			}, registry.WithTracer(events.Tracer()), registry.WithName("root"))
+			h.add("returned")
+		}()
+		<-exited
+		require.Equal(t, "released", h.String())
+		require.Contains(t, eventLines(events.Events()), want+registry.ErrGoexit.Error())
+	}
+}
