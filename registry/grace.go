@@ -34,9 +34,10 @@ func (s *Scope) closeWithin() error {
 	at := env.Now(ctx).Add(s.bound.grace)
 	overdue := s.awaitOrderedStop(ctx)
 	if !s.bound.closedBy(ctx, at) {
+		failed := s.result() // before the hand-over, or the parent could get the same failures as late ones
 		if stuck := s.handOver(ctx, join); stuck != nil {
 			s.emit(eventOverdue, "", stuck, s.bound.grace)
-			return errors.Join(stuck, s.result())
+			return errors.Join(stuck, failed)
 		}
 		_, _ = s.bound.closed.wait(ctx)
 	}

@@ -65,6 +65,21 @@ func TestLateFailureIsInTheEventsOfBothScopes(t *testing.T) {
 	})
 }
 
+// The tracer holds Run back until the closing has ended.
+func TestFailureThatRunReturnsDoesNotReachTheParentToo(t *testing.T) {
+	bothWorldsInVirtualTime(t, func(ctx context.Context, t require.TestingT) {
+		slow := func(ctx context.Context, e registry.Event) {
+			if e.What == "overdue" {
+				_ = deafFor(2*time.Hour, nil)(ctx)
+			}
+		}
+		require.NoError(t, registry.Run(ctx, func(ctx context.Context, _ *registry.Scope) error {
+			require.ErrorIs(t, runOverdue(ctx, nil), errBoom)
+			return nil
+		}, registry.WithTracer(slow)))
+	})
+}
+
 func TestStuckErrorListsWhatIsLeftYoungestFirst(t *testing.T) {
 	simulated(t, func(ctx context.Context, t require.TestingT) {
 		var err error
