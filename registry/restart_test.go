@@ -52,6 +52,8 @@ func TestRestartsCountWhileTheyAreInTheWindow(t *testing.T) {
 		"after the default minute": {registry.Restart{Max: 1}, []time.Duration{0, 60 * s}, ""},
 		"a permanent failure": {registry.Restart{Permanent: permanent}, []time.Duration{0, 0, 0},
 			`daemon: registry: "daemon" failed after 2 restarts: other`},
+		"a permanent failure later on": {registry.Restart{Permanent: permanent}, []time.Duration{0, 0, 50 * s, 20 * s},
+			`daemon: registry: "daemon" failed after 1 restarts: other`},
 	} {
 		simulated(t, func(ctx context.Context, t require.TestingT) {
 			_, err := failAfter(ctx, c.rule, c.runs...)

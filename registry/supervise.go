@@ -94,11 +94,11 @@ func (w *supervisor) loop(ctx context.Context) error {
 // again waits before the next start, or gives the error that ends the daemon.
 func (w *supervisor) again(ctx context.Context, ran time.Duration, err error) error {
 	now := env.Now(ctx)
-	if len(w.past) == w.rule.Max && now.Sub(w.past[0]) < w.rule.Window || w.rule.Permanent != nil && w.rule.Permanent(err) {
-		return &RestartError{w.name, len(w.past), err}
-	}
-	if len(w.past) == w.rule.Max {
+	for len(w.past) > 0 && now.Sub(w.past[0]) >= w.rule.Window {
 		w.past = w.past[1:]
+	}
+	if len(w.past) == w.rule.Max || w.rule.Permanent != nil && w.rule.Permanent(err) {
+		return &RestartError{w.name, len(w.past), err}
 	}
 	w.past = append(w.past, now)
 	if ran > w.rule.BackoffMax {
