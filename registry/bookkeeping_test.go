@@ -69,6 +69,16 @@ func TestRunIsWokenOnlyByTheLastTask(t *testing.T) {
 	})
 }
 
+// The outer context has ended, and the closer has not noticed yet.
+func TestCloserThatIsAboutToWakeIsNotBlocked(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	s := open(ctx, 0, nil)
+	s.closer.parked, s.closer.wakeup = true, make(chan struct{})
+	require.True(t, s.parts().parked)
+	cancel()
+	require.False(t, s.parts().parked)
+}
+
 // The last entry can end just after the timeout, before the closing is seen to be over.
 func TestOrderedStopWithNothingLeftIsNotStuck(t *testing.T) {
 	s := open(t.Context(), 0, []Option{WithOrderedStop(1)})

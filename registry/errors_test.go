@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/trace"
 )
 
 func TestErrorsSayAllThatTheyKnow(t *testing.T) {
@@ -98,18 +99,6 @@ func TestBareCancellationOfAnotherContextIsAFailure(t *testing.T) {
 	})
 }
 
-func TestFailureComesBeforeThoseThatItCauses(t *testing.T) {
-	_, err := everySchedule(2, func(ctx context.Context) error {
-		err := registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
-			s.Go("second", failsWhenCancelled)
-			s.Go("first", deafFor(0, errBoom))
-			return nil
-		})
-		return unless(err.Error() == "first: boom\nsecond: other", "got %v", err)
-	})
-	require.NoError(t, err)
-}
-
 func TestFirstTaskToReportACancellationIsReturned(t *testing.T) {
 	simulated(t, func(ctx context.Context, t require.TestingT) {
 		ctx, cancel := env.WithTimeout(ctx, time.Second)
@@ -123,13 +112,15 @@ func TestFirstTaskToReportACancellationIsReturned(t *testing.T) {
 }
 
 func TestSimulatedDeadlockNamesEveryTaskThatRunWaitsFor(t *testing.T) {
+	var events trace.Recorder[registry.Event]
 	err := sim.Run(1, func(ctx context.Context) error {
 		return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
 			s.Go("reader", never)
 			s.Go("writer", never)
 			return nil
-		})
+		}, registry.WithTracer(events.Tracer()))
 	}).Err
+	require.Len(t, events.Events(), 3, "one opened and two started: the end of a simulation is no failure")
 	for _, want := range []string{"the end of task reader", "the end of task writer", "reader waits for", "writer waits for"} {
 		require.ErrorContains(t, err, want)
 	}

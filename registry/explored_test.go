@@ -13,8 +13,9 @@ import (
 
 type handleUse = func(ctx context.Context, s *registry.Scope, h *registry.Handle[*opened]) error
 
-// exploreUses explores a scope with one resource and a task for each use. It counts the runs by their outcome.
-func exploreUses(t *testing.T, uses ...handleUse) (passed, failed int) {
+// exploreUses explores a scope with one resource and a task for each use. It counts the runs
+// by their outcome, and the conflicts that were tried in both orders.
+func exploreUses(t *testing.T, uses ...handleUse) (passed, failed, races int) {
 	count := func(r *sim.Report) error {
 		if r.Err == nil {
 			passed++
@@ -34,7 +35,7 @@ func exploreUses(t *testing.T, uses ...handleUse) (passed, failed int) {
 	}, explore.Config{RunsMax: 1000, OnRun: count})
 	require.NoError(t, err)
 	require.True(t, result.Complete)
-	return passed, failed
+	return passed, failed, result.Races
 }
 
 func readHandle(_ context.Context, _ *registry.Scope, h *registry.Handle[*opened]) error {
@@ -60,20 +61,20 @@ func TestExplorationTriesAUseBeforeAndAfterARelease(t *testing.T) {
 		"Move and Release":  {move, release},
 		"Value and closing": {lend},
 	} {
-		passed, failed := exploreUses(t, uses...)
+		passed, failed, _ := exploreUses(t, uses...)
 		require.Positive(t, passed, name)
 		require.Positive(t, failed, name)
 	}
 }
 
-func TestTasksThatAResourceOutlivesCostNoFurtherRuns(t *testing.T) {
+func TestTasksThatAResourceOutlivesDoNotRaceWithItsClosing(t *testing.T) {
 	nested := func(ctx context.Context, _ *registry.Scope, h *registry.Handle[*opened]) error {
 		return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
 			s.Go("nested", func(ctx context.Context) error { return readHandle(ctx, s, h) })
 			return nil
 		})
 	}
-	passed, failed := exploreUses(t, readHandle, readHandle, nested)
-	require.Equal(t, 1, passed)
+	_, failed, races := exploreUses(t, readHandle, readHandle, nested)
 	require.Zero(t, failed)
+	require.Zero(t, races)
 }

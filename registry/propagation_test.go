@@ -82,6 +82,15 @@ func TestClosingWaitsForACancellationUnderWay(t *testing.T) {
 	require.True(t, slow.complete)
 }
 
+// Otherwise an error that the cancellation provokes could come first in the result.
+func TestFailureIsRecordedBeforeItCancels(t *testing.T) {
+	s := scopeWithContext(t.Context())
+	var recorded []bool
+	s.ending.cancel = func(cause error) { recorded = append(recorded, s.outcome.Load().has(cause)) }
+	s.fail("task", errWhy)
+	require.Equal(t, []bool{true}, recorded)
+}
+
 // Nested scopes ask the same error, each with its own cause.
 func TestDeepErrorIsJudgedAnewForAnotherCause(t *testing.T) {
 	err := &deepError{taskError: taskError{"deep", errWhy}}

@@ -99,3 +99,30 @@ func TestGoexitClosesTheScopeAndIsReported(t *testing.T) {
 		require.Contains(t, eventLines(events.Events()), want+registry.ErrGoexit.Error())
 	}
 }
+
+func TestResourceOutlivesAnOlderTaskAtANormalEnd(t *testing.T) {
+	bothWorldsInVirtualTime(t, func(ctx context.Context, t require.TestingT) {
+		var h history
+		require.NoError(t, registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			s.Go("older", func(ctx context.Context) error {
+				defer h.add("task")
+				return env.Sleep(ctx, time.Hour)
+			})
+			return holdUntilClosed(s, doNothing, h.closes("resource", nil))
+		}))
+		require.Equal(t, "task resource", h.String())
+	})
+}
+
+func TestClosingScopeStartsNothing(t *testing.T) {
+	var h history
+	err := registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+		return holdUntilClosed(s, doNothing, func(context.Context) error {
+			s.Go("late", h.closes("ran", nil))
+			return nil
+		})
+	})
+	require.ErrorAs(t, err, new(*registry.ClosedError))
+	require.NotErrorIs(t, err, context.Canceled)
+	require.Empty(t, h.String())
+}

@@ -45,6 +45,11 @@ func TestFrequentWaitsEndWithTheirContext(t *testing.T) {
 	starters := map[string]func(context.Context, *registry.Scope, work) error{
 		"body": func(ctx context.Context, _ *registry.Scope, f work) error { return f(ctx) },
 		"task": func(_ context.Context, s *registry.Scope, f work) error { s.Go("task", f); return nil },
+		"task that shares the body's waker": func(ctx context.Context, s *registry.Scope, f work) error {
+			waitOften(t, ctx)
+			s.Go("task", f)
+			return nil
+		},
 		"fork": func(_ context.Context, s *registry.Scope, f work) error {
 			registry.Fork(s, "fork", func(ctx context.Context) (int, error) { return 0, f(ctx) })
 			return nil
