@@ -74,7 +74,7 @@ func TestWaitEndsWithItsContextAndTheValueGoesOn(t *testing.T) {
 }
 
 // Both inputs ignore the cancellation: one succeeds, and one fails for a reason of its own.
-func TestCancelledGraphStartsNoFunctionAndKeepsANewFailure(t *testing.T) {
+func TestCancelledGraphKeepsANewFailureAndTellsDependantsItsCause(t *testing.T) {
 	simtest.Check(t, func(ctx context.Context) error {
 		ctx, cancel := env.WithCancelCause(ctx)
 		var dependant *dataflow.Value[int]
@@ -94,6 +94,23 @@ func TestCancelledGraphStartsNoFunctionAndKeepsANewFailure(t *testing.T) {
 		assert.EqualError(t, err, "failing: second")
 		_, err = dependant.Wait(ctx)
 		assert.ErrorIs(t, err, errFirst)
+		return nil
+	})
+}
+
+func TestNoFunctionBeginsAfterTheCancellation(t *testing.T) {
+	simtest.Check(t, func(ctx context.Context) error {
+		ctx, cancel := env.WithCancel(ctx)
+		cancelled := false
+		_ = dataflow.Run(ctx, func(_ context.Context, g *dataflow.Graph) error {
+			dataflow.New(g, "ready", func(context.Context) (int, error) {
+				assert.False(t, cancelled)
+				return 0, nil
+			})
+			cancel()
+			cancelled = true
+			return nil
+		})
 		return nil
 	})
 }

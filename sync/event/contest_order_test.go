@@ -76,16 +76,14 @@ func TestContextOfATaskEndsWithTheTask(t *testing.T) {
 	})
 }
 
-func TestReactionToTheCallersEndDoesNotCount(t *testing.T) {
-	inSimulatedScope(t, func(ctx context.Context, s *registry.Scope) error {
-		caller, cancel := env.WithCancelCause(ctx)
-		_, err := event.Race(caller, s.Go, func(context.Context) (int, error) {
-			cancel(errBoom)
-			return 1, nil
-		})
-		require.ErrorIs(t, err, errBoom)
-		return nil
+func TestResultAfterTheCallersEndDoesNotCount(t *testing.T) {
+	caller, cancel := context.WithCancelCause(t.Context())
+	inline := func(_ string, f func(context.Context) error) { require.NoError(t, f(t.Context())) }
+	_, err := event.Race(caller, inline, func(context.Context) (int, error) {
+		cancel(errBoom)
+		return 1, nil
 	})
+	require.ErrorIs(t, err, errBoom)
 }
 
 func TestCrashedTaskCountsAsErrNoReturn(t *testing.T) {

@@ -2,6 +2,7 @@ package event_test
 
 import (
 	"context"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -76,6 +77,26 @@ func TestFailedTransactionEndsAChoiceWithGoChannelsAndIsUndone(t *testing.T) {
 			require.False(t, written.Load(t.Context()))
 		})
 	}
+}
+
+func TestChoiceWithAGoChannelLeavesNothingAtItsVars(t *testing.T) {
+	const syncs, bytesPerSync = 5000, 40 // a wait that stays registered takes several times that
+	heap := func() int {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int(m.HeapAlloc)
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	q := queue.FIFO(1, queue.Wait[int]())
+	choice := event.Choose(event.FromChan(make(chan int)), event.Tx(q.Take))
+	before := heap()
+	for range syncs {
+		require.ErrorIs(t, errorOf(event.Sync(ended, choice)), context.Canceled)
+	}
+	require.Less(t, heap()-before, syncs*bytesPerSync)
+	runtime.KeepAlive(q)
 }
 
 func TestPumpIntoHandsBackWhatTheSinkLoses(t *testing.T) {

@@ -90,6 +90,35 @@ func TestMeetingAtADeadlineHappensForBothOrNeither(t *testing.T) {
 	})
 }
 
+// Senders give up at the instant at which a receiver takes their values one after another.
+func TestSenderThatGivesUpTooLateLeavesTheLineIntact(t *testing.T) {
+	inSimulatedScope(t, func(ctx context.Context, _ *registry.Scope) error {
+		c := event.NewChan[int]()
+		var sent, received []int
+		err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			for v := range 8 {
+				s.Go("sender", func(ctx context.Context) error {
+					ctx, cancel := env.WithTimeout(ctx, time.Second)
+					defer cancel()
+					if c.Send(ctx, v) == nil {
+						sent = append(sent, v)
+					}
+					return nil
+				})
+			}
+			err := env.Sleep(ctx, time.Second)
+			for range 16 {
+				if v, err := event.WithTimeout(ctx, time.Second, c.Recv); err == nil {
+					received = append(received, v)
+				}
+			}
+			return err
+		})
+		require.ElementsMatch(t, sent, received)
+		return err
+	})
+}
+
 func TestCloseFailsEveryWayToWaitAndToArrive(t *testing.T) {
 	eachPair(t, func(t *testing.T, first, second party) {
 		synctest.Test(t, func(t *testing.T) {
@@ -136,14 +165,11 @@ func TestDoneWatchesItsContextOnlyDuringSync(t *testing.T) {
 }
 
 func TestDoneOfAnEndedContextCanHappenAtOnce(t *testing.T) {
-	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
-		other, cancel := env.WithCancelCause(ctx)
-		cancel(errBoom)
-		for range 20 {
-			cause, err := event.Sync(ctx, event.Choose(event.Done(other), event.Always[error](nil)))
-			require.NoError(t, err)
-			require.Equal(t, errBoom, cause)
-		}
-		return nil
-	}).Err)
+	other, cancel := context.WithCancelCause(t.Context())
+	cancel(errBoom)
+	for range 20 {
+		cause, err := event.Sync(t.Context(), event.Choose(event.Done(other), event.Always[error](nil)))
+		require.NoError(t, err)
+		require.Equal(t, errBoom, cause)
+	}
 }
