@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,6 +29,10 @@ func TestOwnedLooksForGarbageInLinearTime(t *testing.T) {
 		})
 	}
 	require.Less(t, looks, 4*vars)
+}
+
+func TestEntryOfATaskFitsItsDocumentedSize(t *testing.T) {
+	require.LessOrEqual(t, int(reflect.TypeFor[entry]().Size()), 80)
 }
 
 func TestOnlyDeepScopesAreCheckpoints(t *testing.T) {

@@ -50,3 +50,17 @@ func TestTracerOfANestedScopeReplacesThatOfItsParent(t *testing.T) {
 	require.Equal(t, []string{"outer/inner", "outer/inner"}, paths, "a tracer gets the context of the scope")
 	require.Equal(t, []string{"opened outer : <nil>", "ended outer : <nil>"}, eventLines(outer.Events()))
 }
+
+func TestStoppedScopeTellsOnlyItsTracerOfARefusal(t *testing.T) {
+	var events trace.Recorder[registry.Event]
+	require.NoError(t, registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+		defer s.Go("late", doNothing)
+		return holdUntilClosed(s, func(context.Context) error {
+			s.Stop()
+			return nil
+		}, doNothing)
+	}, registry.WithGrace(time.Hour), registry.WithTracer(events.Tracer()), registry.WithName("root")))
+	require.Equal(t, []string{
+		"opened root : <nil>", "released root resource: <nil>", "refused root late: <nil>", "ended root : <nil>",
+	}, eventLines(events.Events()))
+}

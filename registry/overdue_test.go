@@ -135,6 +135,22 @@ func TestOrderedStopKeepsAGraceShorterThanItsDefault(t *testing.T) {
 	})
 }
 
+func TestGraceBeginsNoEarlierThanTheReturnOfTheBody(t *testing.T) {
+	simulated(t, func(ctx context.Context, t require.TestingT) {
+		require.NoError(t, registry.Run(ctx, func(ctx context.Context, _ *registry.Scope) error {
+			began := env.Now(ctx)
+			err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				s.Go("slow", deafFor(time.Hour, nil))
+				s.Stop()
+				return deafFor(time.Minute, nil)(ctx)
+			}, registry.WithGrace(time.Nanosecond))
+			require.ErrorAs(t, err, new(*registry.StuckError))
+			require.Equal(t, time.Minute+time.Nanosecond, env.Now(ctx).Sub(began))
+			return nil
+		}))
+	})
+}
+
 func TestNestedScopeInheritsNeitherOrderNorGrace(t *testing.T) {
 	simulated(t, func(ctx context.Context, t require.TestingT) {
 		require.NoError(t, registry.Run(ctx, func(ctx context.Context, _ *registry.Scope) error {

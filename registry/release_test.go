@@ -31,12 +31,14 @@ func TestHandleIsGoneOnceItsReleaseHasBegun(t *testing.T) {
 func TestReleaseHasTheValuesOfItsScopeAndTheWholeGrace(t *testing.T) {
 	simulated(t, func(ctx context.Context, t require.TestingT) {
 		require.NoError(t, registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
-			return holdUntilClosed(s, doNothing, func(ctx context.Context) error {
+			release := func(ctx context.Context) error {
 				deadline, _ := ctx.Deadline()
 				require.Equal(t, time.Minute, deadline.Sub(env.Now(ctx)))
 				require.Equal(t, "root", registry.Path(ctx))
-				return nil
-			})
+				return env.Sleep(ctx, time.Second)
+			}
+			require.NoError(t, holdUntilClosed(s, doNothing, release))
+			return holdUntilClosed(s, doNothing, release)
 		}, registry.WithName("root"), registry.WithGrace(time.Minute)))
 	})
 }
@@ -54,6 +56,13 @@ func TestClosingWaitsForAReleaseThatAnotherTaskHasBegun(t *testing.T) {
 					})
 				require.NoError(t, err)
 				outer.Go("releasing", slow.Release)
+				outer.Go("observer", func(ctx context.Context) error {
+					require.NoError(t, env.Sleep(ctx, time.Minute))
+					outer.Go("second", slow.Release)
+					require.NoError(t, env.Sleep(ctx, time.Minute))
+					require.Contains(t, registry.Dump(outer).String(), "task second  waits for slow.released")
+					return nil
+				})
 				return env.Sleep(ctx, time.Second)
 			})
 		}))
@@ -125,4 +134,43 @@ func TestClosingScopeStartsNothing(t *testing.T) {
 	require.ErrorAs(t, err, new(*registry.ClosedError))
 	require.NotErrorIs(t, err, context.Canceled)
 	require.Empty(t, h.String())
+}
+
+func TestFailedOpenIsLeftToTheCaller(t *testing.T) {
+	var h history
+	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		require.Equal(t, errBoom, holdUntilClosed(s, deafFor(0, errBoom), h.closes("closed", nil)))
+		return ctx.Err()
+	}))
+	require.Empty(t, h.String())
+}
+
+func TestEarlyReleaseHasTheValuesOfItsCallerAndNamesItsPanic(t *testing.T) {
+	err := registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+		h, err := registry.Acquire(s, "file", func(context.Context) (int, error) { return 0, nil },
+			func(ctx context.Context, _ int) error { panic(registry.Path(ctx)) })
+		s.Go("caller", h.Release)
+		return err
+	}, registry.WithName("root"))
+	require.ErrorContains(t, err, `panic in "file": root/caller`)
+}
+
+func TestMovedResourceKeepsItsAgeAndIsTheYoungestOfItsNewScope(t *testing.T) {
+	simulated(t, func(ctx context.Context, t require.TestingT) {
+		var h *registry.Handle[*opened]
+		require.NoError(t, registry.Run(ctx, func(ctx context.Context, from *registry.Scope) (err error) {
+			h, err = acquire(from, "moved")
+			require.NoError(t, err)
+			require.NoError(t, env.Sleep(ctx, time.Hour))
+			return registry.Run(ctx, func(_ context.Context, to *registry.Scope) error {
+				require.NoError(t, holdUntilClosed(to, doNothing, doNothing))
+				require.NoError(t, h.Move(to))
+				youngest := registry.Dump(to).Below[1]
+				require.Equal(t, "moved", youngest.Name)
+				require.Equal(t, time.Hour, youngest.Age)
+				return nil
+			}, registry.WithName("to"))
+		}, registry.WithName("from")))
+		require.Contains(t, mustPanic[*registry.UseError](t, func() { h.Value() }).Released, "closing of scope from/to,")
+	})
 }

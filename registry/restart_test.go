@@ -94,6 +94,18 @@ func TestSupervisedDaemonThatFailsWhileItStopsFailsTheScope(t *testing.T) {
 	})
 }
 
+func TestPanicInAScopeOfTheDaemonIsAnOrdinaryFailure(t *testing.T) {
+	simulated(t, func(ctx context.Context, t require.TestingT) {
+		err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			registry.Supervise(s, "daemon", registry.Restart{}, func(ctx context.Context) error {
+				return nested(ctx, 1, unwrapped, func(context.Context) error { panic("bug") })
+			})
+			return never(ctx)
+		})
+		require.ErrorContains(t, err, "failed after 5 restarts")
+	})
+}
+
 func failsWhenCancelled(ctx context.Context) error {
 	_ = never(ctx)
 	return errOther

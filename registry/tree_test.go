@@ -61,11 +61,14 @@ func TestDumpNamesEachWaitOnce(t *testing.T) {
 }
 
 func TestDumpShowsNamesAndPlacesOldestFirst(t *testing.T) {
-	supervised, place := func(context.Context) error { return errBoom }, thisLine()
+	work, place := func(ctx context.Context) error { return env.Sleep(ctx, time.Hour) }, thisLine()
+	compute, forkPlace := func(ctx context.Context) (int, error) { return 0, work(ctx) }, thisLine()
 	simulated(t, func(ctx context.Context, t require.TestingT) {
 		var below []registry.Tree
 		require.NoError(t, registry.Run(ctx, func(host context.Context, outer *registry.Scope) error {
-			registry.Supervise(outer, "supervised", registry.Restart{BackoffMin: time.Hour}, supervised)
+			registry.Supervise(outer, "supervised", registry.Restart{}, work)
+			outer.Go("task", work)
+			registry.Fork(outer, "fork", compute)
 			return registry.Run(host, func(_ context.Context, s *registry.Scope) error {
 				h, err := acquire(s, "moved")
 				require.NoError(t, errors.Join(err, h.Move(outer)))
@@ -79,8 +82,10 @@ func TestDumpShowsNamesAndPlacesOldestFirst(t *testing.T) {
 		for _, b := range below {
 			names = append(names, b.Name)
 		}
-		require.Equal(t, []string{"supervised", "moved", "older", "younger"}, names)
+		require.Equal(t, []string{"supervised", "task", "fork", "moved", "older", "younger"}, names)
 		require.Regexp(t, place, below[0].Site)
+		require.Regexp(t, place, below[1].Site)
+		require.Regexp(t, forkPlace, below[2].Site)
 	})
 }
 

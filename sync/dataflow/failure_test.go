@@ -73,7 +73,7 @@ func TestWaitEndsWithItsContextAndTheValueGoesOn(t *testing.T) {
 	})
 }
 
-// Both inputs ignore the cancellation: one succeeds, and one fails for a reason of its own.
+// After the cancellation one value succeeds, and one fails for a reason of its own.
 func TestCancelledGraphKeepsANewFailureAndTellsDependantsItsCause(t *testing.T) {
 	simtest.Check(t, func(ctx context.Context) error {
 		ctx, cancel := env.WithCancelCause(ctx)
