@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/env"
 )
 
 // reportOf returns what a check that does not wait reports about leave.
@@ -64,11 +66,12 @@ func TestGoroutineHasAboutASecondToEnd(t *testing.T) {
 			r := &recorder{TB: t}
 			NoLeaksT(r)
 			began := time.Now()
-			go time.Sleep(lasts)
+			ended := make(chan error, 1)
+			go func() { ended <- env.Sleep(t.Context(), lasts) }()
 			r.end()
 			require.Len(t, r.errors, reports)
 			require.LessOrEqual(t, time.Since(began), lasts+pause, "a clean test does not wait")
-			time.Sleep(lasts)
+			require.NoError(t, <-ended)
 		})
 	}
 }
