@@ -83,7 +83,8 @@ func (d Chain) StateWriter(at chain.Tip, write func(*store.Batch) error) *StateW
 func (w *StateWriter) Write(p []byte) (int, error) {
 	w.sum.Write(p)
 	w.s.Bytes += uint64(len(p))
-	for rest := p; len(rest) > 0; {
+	// After an error, flush makes no more room, and the loop would never end.
+	for rest := p; len(rest) > 0 && w.s.Err == nil; {
 		n := min(len(rest), ChunkBytes-len(w.room))
 		w.room, rest = append(w.room, rest[:n]...), rest[n:]
 		if len(w.room) == ChunkBytes {
