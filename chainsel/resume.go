@@ -66,8 +66,11 @@ func (r *resumption[S]) near(ctx context.Context) (*selection[S], error) {
 	}
 	for _, s := range all {
 		sel, err := r.from(ctx, s)
-		if ctx.Err() != nil || errors.Is(err, ledger.ErrLocal) {
+		if errors.Is(err, ledger.ErrLocal) {
 			return nil, err
+		}
+		if ctx.Err() != nil { // err may be nil, which would mean that no snapshot is of use, or may blame the ledger
+			return nil, fmt.Errorf("chainsel: resuming: %w", context.Cause(ctx))
 		}
 		if err == nil {
 			r.used = s.At
