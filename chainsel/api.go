@@ -10,13 +10,22 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// Chain selects the best valid chain among the blocks it is given, keeps it in a store, and shows it. Made by [Open]; safe for concurrent use.
+// Chain selects the best valid chain among the blocks that it is given, keeps that chain in a store,
+// and lets others read it. The selected chain is called the selection. Forks, and blocks whose parent
+// has not arrived, are kept beside it in the volatile part, which a restart empties.
+//
+// [Open] makes a Chain. It is safe for concurrent use.
 type Chain[S any] struct{ db erasedChain }
 
-// Open resumes the chain that the store holds and starts the selection task in s. It checks all of the chain, or with snapshots (Config.Encode) what comes
-// after the newest one that is of use. An empty store means the genesis.
+// Open resumes the chain in Config.Store, and starts the task that selects chains in the scope s. An
+// empty store gives a chain that is at the genesis.
 //
-// Errors: a field of cfg; a *disk.CorruptError naming what the store holds wrong, of which nothing is changed; ErrRejected; the store's; that of ctx.
+// Open checks the stored blocks and applies them to the ledger again. With snapshots (Config.Encode or
+// Config.States) it does so only for the blocks after the newest usable snapshot.
+//
+// It returns an error that names an invalid field of cfg, a *disk.CorruptError that names the damaged
+// part of the store, [ErrRejected] if the ledger refuses intact stored data, or the error of the store
+// or of ctx. A damaged store is left unchanged.
 func Open[S any](ctx context.Context, s *registry.Scope, cfg Config[S]) (*Chain[S], error) {
 	db, err := openErased(ctx, s, eraseConfig(cfg))
 	if db == nil {
@@ -25,35 +34,47 @@ func Open[S any](ctx context.Context, s *registry.Scope, cfg Config[S]) (*Chain[
 	return &Chain[S]{db}, err
 }
 
-// Begun reports whether the store that cfg names holds a chain.
+// Begun reports whether Config.Store holds a chain.
 func Begun[S any](cfg Config[S]) (bool, error) { return begunErased(eraseConfig(cfg)) }
 
-// Begin writes a snapshot into a store that holds no chain: [Open] then goes on from its block, and nothing before that is ever stored or served. No
-// rollback passes that block, so the caller must know that it is final and on the right chain. Begin looks at the block itself (CheckHeader, body) and has
-// Decode judge the state, which protects only if Decode compares it with what the block commits to. It holds one part of the encoded state in memory, beside the
-// state that Decode makes.
+// Begin writes a snapshot into a store that holds no chain. [Open] then continues from the snapshot's
+// block, and earlier blocks are never stored or served. That block can never be rolled back, so the
+// caller must know that it is final and on the right chain.
 //
-// A crash, or an error, leaves a store without a chain. Errors: a field of cfg; an *InvalidError if the snapshot is to blame; the store's; that of ctx.
+// Begin checks the block's header with Config.CheckHeader, and its body against the header. Only
+// Config.Decode checks the state, so a forged state is detected only if Decode compares it with what
+// the block commits to. Begin holds one chunk of the encoded state in memory at a time, in addition to
+// the state that Decode builds.
+//
+// A crash or an error leaves the store without a chain, unless the last batch had already reached the
+// store. The chain is then complete, and [Begun] reports it.
+//
+// Begin returns an error that names an invalid field of cfg, an *InvalidError if the snapshot is at
+// fault, or the error of the store or of ctx. It also fails if the store already holds a chain.
 func Begin[S any](ctx context.Context, cfg Config[S], s chain.Snapshot) error {
 	return beginErased(ctx, eraseConfig(cfg), s)
 }
 
-// Jump is [Chain.Jump] for a store that is not open, with or without a chain. If the chain begins at
-// the snapshot's block already, it only finishes deleting the older blocks.
+// Jump is like [Chain.Jump] for a store that no Chain has open. The store need not hold a chain. If
+// its chain already begins at the snapshot's block, as after an interrupted jump, Jump only finishes
+// deleting the older blocks.
 func Jump[S any](ctx context.Context, cfg Config[S], s chain.Snapshot) error {
 	return jumpErased(ctx, eraseConfig(cfg), s)
 }
 
-// Jump replaces the whole chain by a snapshot of a block above the finalized one, in one durable
-// batch. The caller must know that the block is final, as for [Begin]. Followers become Pruned.
+// Jump replaces the whole chain by a snapshot, in one durable batch. The snapshot's block must be
+// higher than the finalized block, or else the error is [ErrConflict]. As for [Begin], the caller must
+// know that the snapshot's block is final. Followers lose their place in the old chain: see
+// [Follower.Pruned].
 //
-// After an *InvalidError or [ErrConflict] the chain is as it was. Config.Decode may delete the states
-// in Config.States, so after any other error or a crash, give the same snapshot to the function [Jump]
-// before the next [Open].
+// After an *InvalidError or ErrConflict the chain is unchanged. After any other error, or a crash,
+// pass the same snapshot to the function [Jump] before the next [Open]. That is necessary because
+// Config.Decode may already have deleted the states in Config.States.
 func (c *Chain[S]) Jump(ctx context.Context, s chain.Snapshot) error { return c.db.Jump(ctx, s) }
 
-// OpenSnapshotAt is like [Chain.OpenSnapshot] for the state after a given block, without headers. It
-// also finds a state in Config.States that is kept only because another reader has it open.
+// OpenSnapshotAt is like [Chain.OpenSnapshot], but returns the snapshot of the state after block n,
+// and no headers. With Config.States it also finds an older state that is still kept only because
+// another reader has it open.
 func (c *Chain[S]) OpenSnapshotAt(ctx context.Context, n chain.BlockNo) (chain.Snapshot, error) {
 	return c.db.OpenSnapshotAt(ctx, n)
 }
@@ -64,111 +85,152 @@ func (c *Chain[S]) Selection(tx *stm.Tx) Selection[S] {
 	return Selection[S]{fragment, erase.To[S](state), history}
 }
 
-// Tip is the selection's end.
+// Tip returns the last block of the selection.
 func (c *Chain[S]) Tip(tx *stm.Tx) chain.Tip { return c.db.Tip(tx) }
 
-// Oldest is where the stored chain began at Open: the genesis, or the block that [Begin] was given.
-// With Config.Retain, use [Chain.Base].
+// Oldest returns the block at which the stored chain began when it was opened, such as the genesis or
+// the block that [Begin] was given. The result never changes. With Config.Retain, which deletes old
+// blocks, use [Chain.Base].
 func (c *Chain[S]) Oldest() chain.Tip { return c.db.Oldest() }
 
-// Has reports whether a block need not be fetched: it is among the last K of the selection, in the volatile part, or in the queue. Blocks
-// that no rollback can reach any more are not looked for.
+// Has reports whether the chain already has a block, so that it need not be fetched. It looks in the
+// last K blocks of the selection and their anchor, in the volatile part, and in the queue of
+// [Chain.AddBlock]. It returns false for older blocks, which no rollback can reach, even if they are
+// stored.
 func (c *Chain[S]) Has(tx *stm.Tx, hash chain.Hash) bool { return c.db.Has(tx, hash) }
 
-// Invalid is the *InvalidError of a block found invalid, nil for others. What follows such a block is not known here by itself; and of old
-// cases only the newest InvalidMax are remembered.
+// Invalid returns the *InvalidError of a block that was found invalid, and nil for any other block.
+// Only the block at fault is remembered, so the result is nil for its descendants. Only the newest
+// Config.InvalidMax invalid blocks are remembered.
 func (c *Chain[S]) Invalid(tx *stm.Tx, hash chain.Hash) error { return c.db.Invalid(tx, hash) }
 
-// Stats are the counts since Open.
+// Stats returns the counters, which start from zero at Open.
 func (c *Chain[S]) Stats(tx *stm.Tx) Stats { return c.db.Stats(tx) }
 
-// Better reports whether a chain that ends in a is strictly better than one that ends in b, by Config.Order.
+// Better reports whether a chain that ends in a is strictly better than one that ends in b, according
+// to Config.Order.
 //
-// Deprecated: Use [Chain.BetterChain]. A tip has no header, so Better follows Config.CompareHeaders only
-// when a blockfetch.Client calls it.
+// Deprecated: Use [Chain.BetterChain]. A tip has no header, so Better follows Config.CompareHeaders
+// only when a blockfetch.Client calls it.
 func (c *Chain[S]) Better(a, b chain.Tip) bool { return c.db.betterTip(a, b) }
 
-// Switches are the newest moves of the selection that took blocks off it, oldest first, at most LogMax: Event.Why says why the new chain was better. Not to be
-// written to.
+// Switches returns the most recent changes of the selection that rolled blocks back, oldest first and
+// at most Config.LogMax of them. Event.Why gives the reason why the new chain was better. The caller
+// must not modify the slice.
 func (c *Chain[S]) Switches(tx *stm.Tx) []Event { return c.db.Switches(tx) }
 
-// Declined are the newest chains that the selection did not move to, and blocks refused, oldest first, at most LogMax: Event.Verdict and Event.Why say
-// why. No flood of them drives out what Switches tells. Not to be written to.
+// Declined returns the most recent chains that were not selected and blocks that were refused, oldest
+// first and at most Config.LogMax of them. Event.Verdict and Event.Why give the reason. They are kept
+// apart from [Chain.Switches], so a flood of refused blocks does not displace those events. The caller
+// must not modify the slice.
 func (c *Chain[S]) Declined(tx *stm.Tx) []Event { return c.db.Declined(tx) }
 
-// Snapshot is the block after which the newest snapshot's state is, of those that Open used or that are durable since; the zero Tip if there is none.
+// Snapshot returns the block of the latest snapshot, which holds the state after that block. It is the
+// snapshot that Open resumed from, until another one has become durable. The result is the zero Tip if
+// there is none.
 func (c *Chain[S]) Snapshot(tx *stm.Tx) chain.Tip { return c.db.Snapshot(tx) }
 
-// OpenSnapshot is the newest snapshot of a block that no rollback passes and on which at least depth blocks of the selection stand, with the first depth
-// of them: what a fresh node can [Begin] with. ErrNotFound if there is none. Its State reads the store, and fails once newer snapshots have taken
-// its place: SnapshotEvery blocks later at the earliest. With Config.States, State is an io.Closer
-// that stays readable until the caller closes it. The call then waits for one pass over the state, which goes on if
-// ctx ends. A state whose pass has taken 5 s or more is preferred to newer ones for some minutes.
+// OpenSnapshot returns a snapshot that a new node can pass to [Begin]. It chooses the newest one whose
+// block can no longer be rolled back and is followed by at least depth selected blocks. The result
+// includes the headers of the first depth of those blocks. The error is [ErrNotFound] if there is no
+// such snapshot.
+//
+// Without Config.States, the result's State reads from the store. Reading fails once newer snapshots
+// have replaced this one, which is Config.SnapshotEvery blocks later at the earliest.
+//
+// With Config.States, State is also an io.Closer, and stays readable until the caller closes it.
+// OpenSnapshot then waits until the state has been encoded once to measure its length. That
+// measurement continues even if ctx ends. If it takes 5 seconds or more, later calls return this state
+// in preference to newer ones for some minutes.
 func (c *Chain[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snapshot, err error) {
 	return c.db.OpenSnapshot(ctx, depth)
 }
 
-// Finalized returns the newest block that cannot be rolled back: the last one given to
-// [Chain.Finalize], or without Config.ExternalFinality the anchor of the selection.
+// Finalized returns the newest block that cannot be rolled back. With Config.ExternalFinality, that is
+// the highest block that [Chain.Finalize] has accepted. Otherwise it is the anchor of the selection,
+// which is the block just before Selection.Fragment's first header.
 func (c *Chain[S]) Finalized(tx *stm.Tx) chain.Tip { return c.db.Finalized(tx) }
 
-// Prefer selects a branch whatever Config.Order says, even a shorter one. The blocks are consecutive
-// and follow the finalized block or a known descendant of it. An empty branch selects the finalized
-// block, and blocks more than K above that are left out. The choice holds until the next one, or
-// until AddBlock brings a better chain.
+// Prefer selects a branch regardless of Config.Order, even one that is shorter than the selection. It
+// needs Config.ExternalFinality. The choice holds until the next call, or until [Chain.AddBlock]
+// brings a better chain.
 //
-// The errors are [ErrConflict], an *InvalidError, [ErrLimit] if the whole branch would be left out or
-// the ledger halts, [ErrClosed] and that of ctx. A refusal leaves the selection as it was, unless the
-// branch exceeds the volatile part and was selected in steps.
+// The blocks must be consecutive, and the first must follow the finalized block or a known descendant
+// of it. An empty branch selects the finalized block. Blocks more than K above the finalized block are
+// left out.
+//
+// The error is [ErrConflict] if the branch is not known to descend from the finalized block, an
+// *InvalidError if one of its blocks is invalid, and [ErrLimit] if all of its blocks would be left out
+// or the ledger halts. It may also be [ErrClosed], or the error of ctx, after which the branch may
+// still be selected.
+//
+// A refusal leaves the selection unchanged, with one exception: a branch that is larger than the
+// volatile part is selected in steps, and the steps before the refusal remain.
 func (c *Chain[S]) Prefer(ctx context.Context, branch []chain.Block) error {
 	return c.db.Prefer(ctx, branch)
 }
 
-// Finalize forbids, as durably as Config.Durability says, any rollback of b. If b is not selected, it
-// first switches to the best chain through b, whose parent must be known. A block that is final
-// already changes nothing. The errors are those of [Chain.Prefer], with [ErrLimit] for a block more
-// than K above the finalized one.
+// Finalize forbids any rollback of b. When it returns, that decision is as durable as
+// Config.Durability requires. If b is not selected, Finalize first switches to the best chain through
+// b, so the parent of b must be known. Finalizing a block that is already final changes nothing.
+//
+// The errors are those of [Chain.Prefer], with [ErrLimit] for a block more than K above the finalized
+// one.
 func (c *Chain[S]) Finalize(ctx context.Context, b chain.Block) error { return c.db.Finalize(ctx, b) }
 
-// NewFollower opens a follower; ErrLimit if FollowersMax are open. Close it.
+// NewFollower opens a follower, which the caller must close. The error is [ErrLimit] if
+// Config.FollowersMax followers are already open.
 func (c *Chain[S]) NewFollower(ctx context.Context) (*Follower, error) { return c.db.NewFollower(ctx) }
 
-// Base returns the oldest block that is stored now, or the genesis. Config.Retain moves it. It moves
-// after the store has accepted the deletion, so no later batch survives a crash that brings the blocks back.
-// Reads of those blocks fail with ErrNotFound from the moment the deletion begins.
+// Base returns the oldest block that is stored now, or the genesis if none has been deleted. It
+// advances as Config.Retain deletes old blocks, and with a [Chain.Jump].
+//
+// Base advances only after the store has accepted the deletion. So if a batch is written to the same
+// store after Base has advanced, no crash can keep that batch and bring the blocks back. Reads of
+// those blocks fail with [ErrNotFound] a little earlier, as soon as the deletion begins.
 func (c *Chain[S]) Base(tx *stm.Tx) chain.Tip { return c.db.Base(tx) }
 
-// AddBlock hands in a block. It checks body and header on the caller's task, refuses a block known to be invalid, and waits while the queue is
-// full. A block that is already known is not queued: its promise is fulfilled at once, with where the block stands.
+// AddBlock queues a block for selection, and returns a promise of the result. It checks the body and
+// the header on the caller's goroutine, refuses a block that is known to be invalid, and waits while
+// the queue is full. A block that is already known is not queued again. If it is still in the queue,
+// AddBlock returns the same promise. Otherwise the promise is fulfilled at once with the block's
+// current status.
 //
-// Errors: an *InvalidError, or that of ctx, or ErrClosed; then the block was not taken. Once it is taken, the end of ctx changes nothing.
+// The error is an *InvalidError, [ErrClosed] or that of ctx, and means that the block was not queued.
+// Once a block is queued, it is processed even if ctx ends.
 func (c *Chain[S]) AddBlock(ctx context.Context, b chain.Block) (*Added, error) {
 	return c.db.AddBlock(ctx, b)
 }
 
-// Block is a block of the selection, however old, or of the volatile part. ErrNotFound if it is neither, or not any more.
+// Block returns the block at a point. It may be a selected block of any age, or a block of the
+// volatile part. The error is [ErrNotFound] if it is neither, or is no longer kept.
 func (c *Chain[S]) Block(ctx context.Context, p chain.Point) (chain.Block, error) {
 	return c.db.Block(ctx, p)
 }
 
-// At is the header of the selection with a number, however old: a look-up in memory or one read of the store. ErrNotFound for 0, which is the
-// genesis, for numbers after the tip, and for those before the oldest block that is stored. Of two calls the selection may have moved between, so headers of neighbouring numbers need not link.
+// At returns the header of the selected block with number n, of any age. It costs a lookup in memory
+// or one read of the store. The error is [ErrNotFound] for 0, since the genesis has no header, for a
+// number above the tip, and for one below the oldest stored block.
+//
+// The selection can change between two calls, so the headers that they return for consecutive numbers
+// may belong to different chains.
 func (c *Chain[S]) At(ctx context.Context, n chain.BlockNo) (*chain.Header, error) {
 	return c.db.At(ctx, n)
 }
 
-// Range iterates over the blocks from one point to another, both included: a piece of one chain, oldest first, selected or not. The piece is
-// fixed when the iteration starts. An error is the last pair:
+// Range iterates over the blocks from one point to another, oldest first and including both. The
+// points must be on the same chain, which need not be the selected one. The set of blocks is fixed
+// when the iteration starts. An error ends the iteration, and is one of these:
 //
-//   - ErrNotFound as the first pair: the points are not ends of a chain that is here;
-//   - ErrNotFound later: the selection has moved, and the volatile part had no room for what it left;
-//   - ErrLimit: more than RangeMax blocks;
-//   - that of ctx, of the store, or a *CorruptError.
+//   - ErrNotFound before any block: no known chain leads from the first point to the second;
+//   - ErrNotFound later: a block was rolled back meanwhile, and the volatile part had no room for it;
+//   - ErrLimit: the range has more than Config.RangeMax blocks;
+//   - the error of ctx or of the store, or a *disk.CorruptError.
 func (c *Chain[S]) Range(ctx context.Context, from, to chain.Point) iter.Seq2[chain.Block, error] {
 	return c.db.Range(ctx, from, to)
 }
 
-// BlockAt returns the selection's block with a number. Its errors are those of [Chain.At].
+// BlockAt returns the selected block with number n. Its errors are those of [Chain.At].
 func (c *Chain[S]) BlockAt(ctx context.Context, n chain.BlockNo) (chain.Block, error) {
 	return c.db.BlockAt(ctx, n)
 }
@@ -176,10 +238,11 @@ func (c *Chain[S]) BlockAt(ctx context.Context, n chain.BlockNo) (chain.Block, e
 // SnapshotEvery returns Config.SnapshotEvery, or its default.
 func (c *Chain[S]) SnapshotEvery() int { return c.db.SnapshotEvery() }
 
-// Selection is the best valid chain: its last K headers at most, and the ledger's states after each of them. An immutable value.
+// Selection is an immutable view of the best valid chain. It holds the chain's last headers, at most K
+// of them, and the ledger's state after each.
 type Selection[S any] struct {
 	Fragment chain.Fragment
-	State    S // the ledger's, after the tip
+	State    S // the ledger's state after the tip
 
 	history erasedSelection // nil in the zero value
 }
@@ -187,13 +250,16 @@ type Selection[S any] struct {
 // Tip returns the last block of the selection.
 func (s Selection[S]) Tip() chain.Tip { return s.Fragment.Tip() }
 
-// StateAt is the ledger's state after a block of the fragment or its anchor; false if p is neither, or if Open has gone on from a snapshot of a later block.
+// StateAt returns the ledger's state after the block at p, which must be in the fragment or be its
+// anchor. It returns false for any other point. It also returns false if the state is not in memory,
+// because Open resumed from the snapshot of a later block or because of Config.RetainStates.
 func (s Selection[S]) StateAt(p chain.Point) (S, bool) {
 	state, ok := stateAt(s.history, p)
 	return erase.To[S](state), ok
 }
 
-// Lookup returns the block with a hash, if it is in the fragment or is its anchor.
+// Lookup returns the number and point of the block with a hash, if that block is in the fragment or is
+// its anchor.
 func (s Selection[S]) Lookup(hash chain.Hash) (chain.Tip, bool) {
 	if s.history == nil {
 		return chain.Tip{}, false
