@@ -38,3 +38,30 @@ func TestDefaultHasAFollowerForEachOfManyPeers(t *testing.T) {
 		}
 	})
 }
+
+func TestDefaultsAreThoseDocumented(t *testing.T) {
+	cfg := eraseConfig(config(store.NewMemory()))
+	cfg.K, cfg.Ledger = 5000, struct{ Ledger[any] }{}
+	want := cfg
+	want.Order, want.Durability, want.SnapshotEvery = Longest{}, store.Durable, 1000
+	want.QueueMax, want.VolatileMax, want.VolatileBytesMax = 512, 8192, 24<<20
+	want.InvalidMax, want.FollowersMax, want.RangeMax, want.LogMax = 1024, 1<<20, 256, 64
+	require.NoError(t, cfg.complete())
+	require.Equal(t, want, cfg)
+
+	withStates := saving()
+	withStates.SnapshotEvery = 0
+	c := &Chain[tallied]{stepped(t, withStates).c}
+	require.Equal(t, 16, c.SnapshotEvery())
+	require.Equal(t, 5, c.K())
+}
+
+func TestConfigRefusesAGenesisSlotAndALastSnapshotWithVotes(t *testing.T) {
+	cfg := votedConfig()
+	cfg.SnapshotAtEnd = true
+	_, err := Begun(compact(cfg))
+	require.ErrorContains(t, err, "Config.ExternalFinality excludes")
+	cfg.Genesis.Point.Slot = 1
+	_, err = Begun(cfg)
+	require.ErrorContains(t, err, "Config.Genesis")
+}

@@ -3,6 +3,7 @@ package chainsel
 import (
 	"context"
 	"io"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -203,4 +204,108 @@ func TestJumpBelowTheTipMustStayAboveTheAnchor(t *testing.T) {
 	require.ErrorIs(t, Jump(t.Context(), cfg, snapshotAfter(t, rival[:3])), ErrConflict)
 	require.NoError(t, Jump(t.Context(), cfg, snapshotAfter(t, rival)))
 	require.Equal(t, tipOf(rival), stepped(t, cfg).sel.Tip())
+}
+
+func TestReadersReportEveryFailureOfTheStore(t *testing.T) {
+	ctx, blocks := t.Context(), run(genesis, 9, "a")
+	st := &faulty{Store: stored(t, 9), how: failedRead}
+	cfg := compact(config(st))
+	saveAt(t, cfg, blocks[:2])
+	c := &Chain[tallied]{stepped(t, cfg).c}
+	for name, read := range map[string]func() (any, error){
+		"At":     func() (any, error) { return c.At(ctx, 2) },
+		"anchor": func() (any, error) { return c.At(ctx, 4) },
+		"Range":  func() (any, error) { return collect(ctx, c, blocks[0].Point(), blocks[1].Point()) },
+		"StateAt": func() (any, error) {
+			_, state, err := c.StateAt(ctx, 3)
+			return state, err
+		},
+		"OpenSnapshot": func() (any, error) {
+			s, err := c.OpenSnapshot(ctx, 1)
+			return []any{s.After, s.Headers}, err
+		},
+		"OpenSnapshotAt": func() (any, error) {
+			s, err := c.OpenSnapshotAt(ctx, 2)
+			return s.After, err
+		},
+		"Intersect": func() (any, error) {
+			assign(t, databaseOf(c).failed, nil)
+			f, err := c.NewFollower(ctx)
+			require.NoError(t, err)
+			step := query(ctx, func(tx *stm.Tx) chain.Step {
+				f.Intersect(tx, []chain.Point{blocks[0].Point()})
+				step, _ := f.Next(tx)
+				return step
+			})
+			return step.To, databaseOf(c).failed.Load(ctx)
+		},
+	} {
+		st.left = 0
+		want, err := read()
+		require.NoError(t, err, name)
+		for n := 1; st.left <= 0; n++ {
+			st.left = n
+			if got, err := read(); err != nil {
+				require.ErrorIs(t, err, errBroken, "%s: %d", name, n)
+			} else {
+				require.Equal(t, want, got, "%s: %d", name, n)
+			}
+		}
+	}
+}
+
+func TestReadThatPruningOvertakesFindsNothing(t *testing.T) {
+	ctx, blocks := t.Context(), counted(8)
+	cfg := saving()
+	cfg.Retain = 1
+	s := stepped(t, cfg, blocks...)
+	assign(t, s.c.keeper.floor, 3)
+	_, err := readStored(ctx, s.c, func(d disk.Chain) (*chain.Header, error) {
+		require.NoError(t, s.prune(ctx))
+		return s.c.at(ctx, d.Base, 1)
+	})
+	require.ErrorIs(t, err, ErrNotFound)
+	require.NotErrorIs(t, err, disk.ErrCorrupt)
+
+	f, err := s.c.NewFollower(ctx)
+	require.NoError(t, err)
+	require.False(t, query(ctx, func(tx *stm.Tx) bool {
+		_, found := f.Intersect(tx, []chain.Point{blocks[0].Point()})
+		return found
+	}))
+	require.NoError(t, s.c.failed.Load(ctx))
+	require.NoError(t, f.Close(ctx))
+	require.False(t, query(ctx, f.Pruned))
+}
+
+func TestBlockThatWasReplacedIsNotServedInItsPlace(t *testing.T) {
+	ours := run(genesis, 8, "ours")
+	c := stepped(t, config(store.NewMemory()), ours...).c
+	for _, gone := range []chain.Block{after(genesis, "gone"), after(tipOf(ours[:6]), "gone"), after(tipOf(ours), "gone")} {
+		_, err := c.body(t.Context(), gone.Header)
+		require.ErrorIs(t, err, ErrNotFound)
+	}
+}
+
+func TestFollowerFarBehindRollsBackToTheStoredChain(t *testing.T) {
+	ctx, ours := t.Context(), run(genesis, 4, "ours")
+	rival := slices.Concat(ours[:2], run(tipOf(ours[:2]), 8, "rival"))
+	st := &faulty{Store: store.NewMemory(), how: failedRead}
+	s := stepped(t, config(st), ours...)
+	f, err := s.c.NewFollower(ctx)
+	require.NoError(t, err)
+	next := func(tx *stm.Tx) chain.Point {
+		step, _ := f.Next(tx)
+		return step.To
+	}
+	for range ours {
+		query(ctx, next)
+	}
+	inOneRound(t, s, rival[2:]...)
+	st.left = 1
+	require.Zero(t, query(ctx, next))
+	require.ErrorIs(t, s.c.failed.Load(ctx), errBroken)
+	for _, b := range rival[1:] {
+		require.Equal(t, b.Point(), query(ctx, next))
+	}
 }

@@ -1,0 +1,249 @@
+package chainsel
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/trace"
+)
+
+// refusingAt is a ledger that returns an error for the blocks with one number.
+type refusingAt struct {
+	n   chain.BlockNo
+	err error
+}
+
+func (l refusingAt) Apply(s tallied, b chain.Block) (tallied, error) {
+	if b.Header.BlockNo() == l.n {
+		return s, l.err
+	}
+	return tally{}.Apply(s, b)
+}
+
+// saveAt stores the snapshot after some blocks, as if the last one were the anchor.
+func saveAt(t *testing.T, cfg Config[tallied], blocks []chain.Block) {
+	erased := eraseConfig(cfg)
+	k, at := newKeeper(&erased, &resumption[any]{disk: cfg.disk()}), tipOf(blocks)
+	require.NoError(t, k.keep(t.Context(), &snapshot[any]{at, stateAfter(blocks), at.BlockNo}))
+}
+
+// simulate is open in a simulation. It returns the error of the scope.
+func simulate(cfg Config[tallied], f func(ctx context.Context, s *registry.Scope, c *Chain[tallied])) error {
+	return sim.Run(1, func(ctx context.Context) error {
+		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			c, err := Open(ctx, s, cfg)
+			if err == nil {
+				f(ctx, s, c)
+			}
+			return err
+		})
+	}).Err
+}
+
+// pause lets the other tasks of a simulation run until all of them wait.
+func pause(t *testing.T, ctx context.Context) { require.NoError(t, env.Sleep(ctx, time.Millisecond)) }
+
+func TestStopDuringOpenIsNotReportedAsDamage(t *testing.T) {
+	blocks := counted(4)
+	for replayed := range 2 {
+		cfg := begunAt(t, config(store.NewMemory()), blocks[:3])
+		stepped(t, cfg, blocks[3:3+replayed]...)
+		for _, refusal := range []error{nil, io.ErrUnexpectedEOF} {
+			ctx, stop := context.WithCancelCause(t.Context())
+			cfg.Decode = func(io.Reader, chain.Block) (tallied, error) {
+				stop(errDone)
+				return stateAfter(blocks[:3]), refusal
+			}
+			_, _, err := newChain(ctx, eraseConfig(cfg))
+			require.ErrorIs(t, err, errDone)
+			require.NotErrorIs(t, err, disk.ErrCorrupt)
+			require.NotErrorIs(t, err, ErrRejected)
+		}
+	}
+}
+
+func TestOpenTellsWhyNoSavedStateIsOfUse(t *testing.T) {
+	for cause, want := range map[error]error{
+		store.ErrNotFound: disk.ErrCorrupt, fs.ErrNotExist: disk.ErrCorrupt, errBad: ErrRejected, ledger.ErrLocal: nil,
+	} {
+		cfg := begunAt(t, saving(), counted(2))
+		cfg.States = shelf{saved: cfg.States.(shelf).saved, fail: cause}
+		err := sim.Run(1, func(ctx context.Context) error {
+			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				c, err := Open(ctx, s, cfg)
+				require.Nil(t, c)
+				return err
+			})
+		}).Err
+		require.ErrorIs(t, err, cause)
+		for _, kind := range []error{disk.ErrCorrupt, ErrRejected} {
+			require.Equal(t, kind == want, errors.Is(err, kind), err)
+		}
+	}
+}
+
+func TestOpenReportsTheNewestBlockThatTheLedgerRefuses(t *testing.T) {
+	blocks := run(genesis, 9, "a")
+	cfg := compact(config(stored(t, 9)))
+	saveAt(t, cfg, blocks[:2])
+	saveAt(t, cfg, blocks[:4])
+	for cause, unusable := range map[error]int{errBad: 2, ledger.ErrHalt: 0, ledger.ErrLocal: 0} {
+		var events trace.Recorder[Event]
+		cfg.Ledger, cfg.Tracer = refusingAt{6, cause}, events.Tracer()
+		_, err := reopen(cfg)
+		require.ErrorIs(t, err, cause)
+		require.Equal(t, cause == errBad, errors.Is(err, ErrRejected), cause)
+		require.Len(t, events.Events(), unusable, cause)
+	}
+	// A ledger need not know the rules of the first blocks, so their refusal would mislead.
+	cfg.Decode = func(io.Reader, chain.Block) (tallied, error) { return tallied{}, errCount }
+	for _, cause := range []error{errBad, ledger.ErrHalt} {
+		cfg.Ledger = refusingAt{1, cause}
+		_, err := reopen(cfg)
+		require.ErrorContains(t, err, "the snapshot of block 4")
+	}
+}
+
+func TestOpenDeletesUselessSnapshotsAndWritesTheOneThatIsDue(t *testing.T) {
+	mem, blocks := stored(t, 9), run(genesis, 9, "a")
+	cfg := compact(config(mem))
+	saveAt(t, cfg, blocks[:3])
+	put(t, mem, cfg.disk().ChunkKey(3, 0), []byte("torn"))
+	require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, _ *Chain[tallied]) { pause(t, ctx) }))
+	require.Equal(t, entries(t, stored(t, 9)), entries(t, mem))
+
+	var events trace.Recorder[Event]
+	cfg.SnapshotEvery, cfg.Tracer = 4, events.Tracer()
+	for range 2 {
+		require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
+			pause(t, ctx)
+			require.Equal(t, tipOf(blocks[:4]), query(ctx, c.Snapshot))
+		}))
+	}
+	require.Equal(t, []string{"written 4", "used 4"}, outcomes(events.Events()))
+}
+
+func TestEncodedSnapshotOutlastsTheMoveToStates(t *testing.T) {
+	blocks, cfg := counted(3), compact(saving())
+	cfg.Store = begunAt(t, config(store.NewMemory()), blocks).Store
+	require.Equal(t, stateAfter(blocks), stepped(t, cfg).sel.State)
+	_, _, err := StoredState(t.Context(), cfg, 3)
+	require.ErrorIs(t, err, ErrNotFound, "Decode would replace the saved states")
+}
+
+func TestExternalFinalityRecallsTheStatesOfAStoreFromTheOtherMode(t *testing.T) {
+	cfg, blocks := endedAtEight(t), counted(8)
+	cfg.SnapshotAtEnd, cfg.ExternalFinality = false, true
+	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
+		require.Equal(t, tipOf(blocks[:3]), query(ctx, c.Finalized))
+		require.NoError(t, c.Prefer(ctx, blocks[3:5]))
+		require.Equal(t, stateAfter(blocks[:5]), query(ctx, c.Selection).State)
+	})
+}
+
+func TestRecallStopsForTheContextAndForALocalFailure(t *testing.T) {
+	cfg := compact(snapshotsAtEnd(stored(t, 7)))
+	saveAt(t, cfg, run(genesis, 1, "a"))
+	open(t, cfg, func(context.Context, *Chain[tallied]) {})
+	s := stepped(t, cfg)
+	_, state, err := (&Chain[tallied]{s.c}).StateAt(t.Context(), 6)
+	require.NoError(t, err)
+	require.Equal(t, 6, state.n, "StateAt computes what the selection does not hold")
+
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	require.ErrorIs(t, s.recall(stopped), context.Canceled)
+	s.c.cfg.Decode = func(io.Reader, chain.Block) (any, error) { return nil, ledger.ErrLocal }
+	require.ErrorIs(t, s.recall(t.Context()), ledger.ErrLocal)
+}
+
+// delayed is a shelf whose Save first calls a function.
+type delayed struct {
+	shelf
+	before func(context.Context) error
+}
+
+func (d delayed) Save(ctx context.Context, at chain.Tip, s tallied) error {
+	if err := d.before(ctx); err != nil {
+		return err
+	}
+	return d.shelf.Save(ctx, at, s)
+}
+
+func TestLastSaveGetsThirtySecondsAndItsFailureIsOnlyTraced(t *testing.T) {
+	for takes, want := range map[time.Duration]string{30*time.Second - 1: "written 1", 30*time.Second + 1: "unusable 1"} {
+		var events trace.Recorder[Event]
+		cfg := savingEachBlock()
+		cfg.SnapshotAtEnd, cfg.SnapshotEvery, cfg.Tracer = true, 9, events.Tracer()
+		cfg.States = delayed{cfg.States.(shelf), func(ctx context.Context) error { return env.Sleep(ctx, takes) }}
+		require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
+			add(t, ctx, c, counted(1)...)
+		}))
+		require.Equal(t, []string{want}, outcomes(events.Events()[1:]))
+	}
+}
+
+func TestLastSnapshotLeavesAFailedOrClosedStoreToItsOwner(t *testing.T) {
+	for cause, want := range map[error]error{store.ErrFailed: nil, store.ErrClosed: nil, errBroken: errBroken} {
+		cfg := compact(snapshotsAtEnd(failing{stored(t, 1), cause}))
+		_, err := reopen(cfg)
+		require.ErrorIs(t, err, want)
+	}
+}
+
+func TestFailedSelectionTaskSavesNoLastSnapshot(t *testing.T) {
+	mem := stored(t, 1)
+	cfg := compact(snapshotsAtEnd(mem))
+	cfg.Ledger = refusingAt{2, ledger.ErrLocal}
+	require.ErrorIs(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
+		added, err := c.AddBlock(ctx, run(genesis, 2, "a")[1])
+		require.NoError(t, err)
+		_, err = added.Wait(env.WithoutCancel(ctx))
+		require.ErrorIs(t, err, ErrClosed)
+		require.ErrorIs(t, err, ledger.ErrLocal, "the promise names the cause")
+	}), ledger.ErrLocal)
+	require.Empty(t, snapshotsOf(t, mem))
+}
+
+func TestSaveTipResumesWithItsIntervalAndOneState(t *testing.T) {
+	cfg, blocks := savingEachBlock(), run(genesis, 5, "a")
+	cfg.Store, cfg.SnapshotEvery, cfg.RetainStates = stored(t, 4), 3, 9
+	saveAt(t, cfg, blocks[:2])
+	s := stepped(t, cfg)
+	require.Nil(t, s.c.keeper.due(s.sel))
+	require.Equal(t, []any{nil, nil, nil, nil, stateAfter(blocks[:4])}, s.sel.states)
+	require.Equal(t, &snapshot[any]{tipOf(blocks), stateAfter(blocks), 0}, query(t.Context(), dueIn(stepped(t, cfg, blocks[4]))))
+
+	cfg.SaveTip = false
+	_, known := stepped(t, cfg).sel.StateAt(blocks[2].Point())
+	require.True(t, known, "without SaveTip")
+}
+
+func TestSaveNowSavesTheTipOnlyWhenItSaysSo(t *testing.T) {
+	cfg, blocks := compact(snapshotsAtEnd(store.NewMemory())), counted(2)
+	cfg.SaveNow = func(tip chain.Tip, s tallied) bool { return tip == tipOf(blocks) && s == stateAfter(blocks) }
+	require.Nil(t, query(t.Context(), dueIn(stepped(t, cfg, blocks[0]))))
+	require.Equal(t, tipOf(blocks), query(t.Context(), dueIn(stepped(t, cfg, blocks[1]))).at)
+}
+
+// dueIn returns a query for the snapshot that waits to be written.
+func dueIn(s *selector[any]) func(*stm.Tx) *snapshot[any] {
+	return func(tx *stm.Tx) *snapshot[any] {
+		due, _ := s.c.keeper.next.Find(tx, struct{}{})
+		return due
+	}
+}

@@ -1,0 +1,286 @@
+package chainsel
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// inOneRound queues blocks, lets a stepped selector take them together, and returns their verdicts.
+func inOneRound(t *testing.T, s *selector[any], blocks ...chain.Block) (verdicts []Verdict) {
+	for _, b := range blocks {
+		_, err := s.c.AddBlock(t.Context(), b)
+		require.NoError(t, err)
+	}
+	batch, err := stm.Atomically(t.Context(), s.take)
+	require.NoError(t, err)
+	require.NoError(t, s.round(t.Context(), batch))
+	for _, a := range batch {
+		verdicts = append(verdicts, a.stage.Load(t.Context()).result.Verdict)
+	}
+	return verdicts
+}
+
+func has(ctx context.Context, c erasedChain, b chain.Block) bool {
+	return query(ctx, func(tx *stm.Tx) bool { return c.Has(tx, b.Header.Hash()) })
+}
+
+// watchedLedger calls a function before it applies a block.
+type watchedLedger func(chain.Block)
+
+func (before watchedLedger) Apply(s tallied, b chain.Block) (tallied, error) {
+	before(b)
+	return tally{}.Apply(s, b)
+}
+
+func TestOnlyTheBestCandidateOfARoundIsApplied(t *testing.T) {
+	cfg, count := config(store.NewMemory()), 0
+	cfg.Ledger = countingLedger{&count}
+	best, worse := run(genesis, 3, "best"), run(genesis, 2, "worse")
+	s := stepped(t, cfg)
+	require.Equal(t, []Verdict{NotBetter, Extended, Extended, Extended, NotBetter, NotBetter},
+		inOneRound(t, s, slices.Concat(run(genesis, 1, "worst"), best, worse)...))
+	require.Equal(t, len(best), count)
+	inOneRound(t, s, after(tipOf(best), "next"))
+	require.Len(t, query(t.Context(), s.c.Declined), 2, "each losing chain once")
+}
+
+func TestValidPrefixCompetesWithTheOtherCandidates(t *testing.T) {
+	prefix := run(genesis, 2, "prefix")
+	spoilt := slices.Concat(prefix, run(tipOf(prefix), 2, "bad"))
+	for length, wantPrefix := range map[int]bool{1: true, 3: false} {
+		s, other := stepped(t, config(store.NewMemory())), run(genesis, length, "other")
+		verdicts := inOneRound(t, s, slices.Concat(spoilt, other)...)
+		require.Equal(t, []Verdict{Invalid, Invalid}, verdicts[2:4])
+		require.Equal(t, wantPrefix, s.sel.Tip() == tipOf(prefix))
+		require.Equal(t, !wantPrefix, s.sel.Tip() == tipOf(other))
+		require.Same(t, query(t.Context(), func(tx *stm.Tx) error { return s.c.Invalid(tx, spoilt[2].Header.Hash()) }),
+			s.result(spoilt[2]).Err)
+	}
+}
+
+func TestBlockThatDoesNotFollowItsParentIsInvalidInEitherOrder(t *testing.T) {
+	parent := after(genesis, "parent")
+	for name, f := range map[string]chain.Fields{"number": {BlockNo: 3, Slot: 2}, "slot": {BlockNo: 2, Slot: 1}} {
+		f.Prev = parent.Header.Hash()
+		child := blockOf(f, "child")
+		for _, order := range [][]chain.Block{{parent, child}, {child, parent}} {
+			s := stepped(t, config(store.NewMemory()), order...)
+			_, err := s.c.AddBlock(t.Context(), child)
+			require.ErrorIs(t, err, chain.ErrNotNext, name)
+			require.ErrorContains(t, err, name)
+		}
+	}
+}
+
+func TestBlocksAreShownAsStoredWhileTheLedgerWorks(t *testing.T) {
+	ctx, cfg, b := t.Context(), config(store.NewMemory()), after(genesis, "a")
+	var s *selector[any]
+	var added *Added
+	cfg.Ledger = watchedLedger(func(chain.Block) {
+		require.Equal(t, stage{stored: true}, added.stage.Load(ctx))
+		require.True(t, has(ctx, s.c, b))
+	})
+	s = stepped(t, cfg)
+	added, err := s.c.AddBlock(ctx, b)
+	require.NoError(t, err)
+	require.True(t, has(ctx, s.c, b), "in the queue")
+	batch, err := stm.Atomically(ctx, s.take)
+	require.NoError(t, err)
+	again, err := s.c.AddBlock(ctx, b)
+	require.NoError(t, err)
+	require.Same(t, added, again, "in the hands of the selection task")
+	require.NoError(t, s.round(ctx, batch))
+
+	far := orphan(1<<20, "far")
+	added, err = s.c.AddBlock(ctx, far)
+	require.NoError(t, err)
+	require.Equal(t, []Verdict{TooFar}, inOneRound(t, s))
+	require.False(t, query(ctx, added.Stored))
+	require.False(t, has(ctx, s.c, far))
+}
+
+func TestBlockThatArrivesTwiceIsCheckedAndQueuedOnce(t *testing.T) {
+	cfg, b, checks := config(store.NewMemory()), after(genesis, "a"), 0
+	var s *selector[any]
+	cfg.CheckHeader = func(*chain.Header) error {
+		checks++
+		if checks == 1 { // another peer is faster
+			inOneRound(t, s, b)
+		}
+		return nil
+	}
+	s = stepped(t, cfg)
+	for range 2 {
+		added, err := s.c.AddBlock(t.Context(), b)
+		require.NoError(t, err)
+		require.Equal(t, Extended, added.stage.Load(t.Context()).result.Verdict)
+	}
+	require.Equal(t, 2, checks)
+}
+
+func TestStopEndsTheValidationOfAFork(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	cfg, blocks, count := config(store.NewMemory()), counted(3), 0
+	cfg.Ledger = watchedLedger(func(chain.Block) {
+		count++
+		stop()
+	})
+	s := stepped(t, cfg, blocks[1:]...)
+	require.ErrorIs(t, s.round(ctx, []*Added{newAdded(blocks[0], 0, stage{})}), context.Canceled)
+	require.Equal(t, 1, count)
+}
+
+func TestHaltLeavesABlockUnselectedButKept(t *testing.T) {
+	cfg, blocks := votedConfig(), counted(3)
+	cfg.Ledger = refusingAt{3, ledger.ErrHalt}
+	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
+		require.Equal(t, Result{Verdict: Extended, Tip: tipOf(blocks[:2])}, add(t, ctx, c, blocks[2], blocks[1], blocks[0]))
+		require.Equal(t, NotBetter, add(t, ctx, c, blocks[2]).Verdict)
+		err := c.Finalize(ctx, blocks[2])
+		require.ErrorIs(t, err, ErrLimit)
+		require.ErrorIs(t, err, ledger.ErrHalt)
+		require.Equal(t, genesis, query(ctx, c.Finalized))
+		require.Zero(t, query(ctx, c.Stats).Invalid)
+	})
+}
+
+func TestForksThatTheAnchorPassesAreDropped(t *testing.T) {
+	cfg, ours := config(store.NewMemory()), run(genesis, 6, "ours")
+	cfg.K = 3
+	s := stepped(t, cfg, ours[:3]...)
+	forks := []chain.Block{after(genesis, "0"), after(tipOf(ours[:1]), "1"), after(tipOf(ours[:2]), "2"), after(tipOf(ours[:3]), "3")}
+	require.Equal(t, []Verdict{TooOld, TooOld, TooOld, NotBetter}, inOneRound(t, s, append(forks, ours[3:]...)...)[:4])
+	for i, b := range forks {
+		require.Equal(t, i == 3, has(t.Context(), s.c, b), i)
+	}
+	require.NotContains(t, inOneRound(t, s, run(tipOf(ours), 5, "more")...), undecided, "the anchor passes one in its own round")
+}
+
+func TestRollbackLosesAllAfterTheFirstBlockThatDoesNotFit(t *testing.T) {
+	cfg, first := config(store.NewMemory()), after(genesis, "first")
+	cfg.VolatileBytesMax, cfg.StagedBytesMax = 2000, 10_000
+	huge := after(first.Header.Tip(), strings.Repeat(".", 2000))
+	last, side := after(huge.Header.Tip(), "last"), after(huge.Header.Tip(), "side")
+	rival := run(genesis, 4, "rival")
+	cfg.CompareHeaders = byLength
+	s := stepped(t, cfg, slices.Concat([]chain.Block{first, huge, last, side}, rival)...)
+	for i, b := range []chain.Block{first, huge, last, side} {
+		require.Equal(t, i == 0, has(t.Context(), s.c, b), i)
+	}
+	require.Equal(t, Stats{Moves: 4, Rollbacks: 1, Deepest: 3, Selected: 7, Evicted: 3}, query(t.Context(), s.c.Stats))
+}
+
+func TestRolledBackBlocksAreShownBeforeTheyLeaveTheStore(t *testing.T) {
+	ours, rival := after(genesis, "ours"), run(genesis, 2, "rival")
+	var s *selector[any]
+	shown := false
+	s = stepped(t, config(watchedStore{store.NewMemory(), func(ctx context.Context, _ *store.Batch) {
+		if s != nil {
+			_, shown = s.c.volatile.Load(ctx).Get(ours.Header.Hash())
+			require.Equal(t, ours.Header.Tip(), query(ctx, s.c.Tip), "the switch is not stored yet")
+		}
+	}}), ours)
+	require.Equal(t, []Verdict{Switched, Switched}, inOneRound(t, s, rival...))
+	require.True(t, shown)
+}
+
+func TestRefusalsAreCountedAndExplained(t *testing.T) {
+	cfg, voted := votedConfig(), run(genesis, 2, "voted")
+	cfg.VolatileMax = 3
+	var traced []string
+	cfg.Tracer = func(_ context.Context, e Event) { traced = append(traced, e.Why) }
+	rival := run(genesis, 3, "rival")
+	s := stepped(t, cfg, append(voted, rival[0])...)
+	s.final = tipOf(voted[:1])
+	for _, c := range []struct {
+		block   chain.Block
+		verdict Verdict
+		why     string
+	}{
+		{after(genesis, "old"), TooOld, whyOld},
+		{orphan(6, "far"), TooFar, whyFar},
+		{orphan(7, "beyond"), TooFar, whyLag},
+		{rival[1], NotBetter, whyFinal},
+		{rival[2], NotBetter, whyFinal},
+		{after(tipOf(rival), "no room"), Full, whyFull},
+	} {
+		require.Equal(t, []Verdict{c.verdict}, inOneRound(t, s, c.block))
+		require.Equal(t, c.why, traced[len(traced)-1])
+	}
+	declined := query(t.Context(), s.c.Declined)
+	require.Len(t, declined, 5)
+	require.Equal(t, Event{Verdict: Full, Block: after(tipOf(rival), "no room").Header.Tip(), Tip: tipOf(voted), Why: whyFull}, declined[4])
+	require.Equal(t, Stats{Moves: 2, Selected: 2, Refused: 3, Evicted: 1}, query(t.Context(), s.c.Stats))
+}
+
+func TestJournalKeepsTheNewestEventsAndIsNeverChanged(t *testing.T) {
+	events := []Event{{Why: "a"}, {Why: "b"}, {Why: "c"}, {Why: "d"}}
+	first := (*journal)(nil).with(events[:3], 2)
+	require.Equal(t, events[2:], first.with(events[3:], 2).all())
+	require.Equal(t, events[1:3], first.all())
+	require.Same(t, first, first.with(nil, 2), "readers are not woken")
+}
+
+func TestVolatilePartForgetsAllAboutABlockThatLeaves(t *testing.T) {
+	s, fork := stepped(t, stagingConfig(store.NewMemory()), run(genesis, 5, "ours")...), large(genesis, 6, "fork")
+	for _, b := range fork[:4] {
+		inOneRound(t, s, b)
+	}
+	shown, _ := s.c.volatile.Load(t.Context()).Get(fork[0].Header.Hash())
+	require.Empty(t, shown.block.Body, "readers do not keep a staged body in memory")
+	for _, b := range slices.Concat(fork[4:], run(tipOf(fork), 1, "next")) {
+		inOneRound(t, s, b)
+	}
+	v := s.vol
+	v.removeTree(v.kids[genesis.Point.Hash][0], func(*held[any]) {})
+	require.Equal(t, []int{0, 0, 0, 0, 0, 0}, []int{v.bytes, v.headerBytes, int(v.staged), len(v.released), len(v.kids), v.leaves.Len()})
+}
+
+func TestCheckLinkGetsTheParentFromAForkOrTheSelection(t *testing.T) {
+	cfg, blocks := config(store.NewMemory()), counted(3)
+	var parents []*chain.Header
+	cfg.CheckLink = func(parent, _ *chain.Header, _ tallied) error {
+		parents = append(parents, parent)
+		return nil
+	}
+	stepped(t, cfg, blocks[1], blocks[0], blocks[2])
+	require.Equal(t, []*chain.Header{nil, blocks[0].Header, blocks[1].Header}, parents)
+}
+
+// shortest is an order that never selects a block.
+type shortest struct{}
+
+func (shortest) Compare(a, b chain.Tip) int { return Longest{}.Compare(b, a) }
+
+func TestOrderDecidesUnlessCompareHeadersIsSet(t *testing.T) {
+	cfg, b := config(store.NewMemory()), after(genesis, "a")
+	cfg.Order = shortest{}
+	s, empty := stepped(t, cfg, b), chain.NewFragment(genesis)
+	require.Equal(t, genesis, s.sel.Tip())
+	require.Empty(t, query(t.Context(), s.c.Declined)[0].Why, "the order has no method Why")
+	one, err := empty.Append(b.Header)
+	require.NoError(t, err)
+	require.True(t, s.c.BetterChain(empty, one))
+	require.False(t, s.c.BetterChain(one, empty))
+
+	cfg.CompareHeaders = byLength
+	cfg.CheckHeader = func(*chain.Header) error { return errBad }
+	c := &Chain[tallied]{stepped(t, cfg, b).c}
+	fragment, state := query(t.Context(), c.Selection).Fragment, stateAfter([]chain.Block{b})
+	require.Equal(t, b.Header.Tip(), fragment.Tip())
+	require.True(t, query(t.Context(), func(tx *stm.Tx) bool {
+		f, s := c.Selected(tx)
+		return f.Tip() == fragment.Tip() && s == state
+	}))
+	require.ErrorIs(t, c.CheckHeader(b.Header), errBad)
+}
