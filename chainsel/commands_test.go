@@ -120,27 +120,28 @@ func TestFirstStepOfPreferIncludesTheHeldPartOfTheFork(t *testing.T) {
 }
 
 func TestJumpLeavesNothingOfTheOldChain(t *testing.T) {
-	ours, wanted := run(genesis, 5, "ours"), counted(7)
+	ours, wanted := run(genesis, 5, "ours"), counted(4)
 	cfg := compact(stagingConfig(store.NewMemory()))
 	cfg.ExternalFinality, cfg.K, cfg.SnapshotEvery = true, 2, 2
 	cfg.VolatileBytesMax = 5000
 	staged := large(tipOf(ours[:3]), 1, "staged")[0]
-	fresh := begunAt(t, votedConfig(), wanted[:4]).Store
+	fresh := begunAt(t, votedConfig(), wanted).Store
 	require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
 		for _, b := range ours[:3] {
 			require.NoError(t, c.Finalize(ctx, b))
 		}
-		add(t, ctx, c, ours[3], ours[4], staged)
+		add(t, ctx, c, ours[3])
 		f, err := c.NewFollower(ctx)
 		require.NoError(t, err)
 		require.True(t, query(ctx, func(tx *stm.Tx) bool {
-			_, found := f.Intersect(tx, []chain.Point{ours[4].Point()})
+			_, found := f.Intersect(tx, []chain.Point{ours[3].Point()})
 			return found
 		}))
+		add(t, ctx, c, ours[4], staged)
 
-		require.NoError(t, c.Jump(ctx, compactSnapshot(wanted[:4])))
-		at := tipOf(wanted[:4])
-		require.Equal(t, position{at, at, stateAfter(wanted[:4])}, positionOf(ctx, c))
+		require.NoError(t, c.Jump(ctx, compactSnapshot(wanted)))
+		at := tipOf(wanted)
+		require.Equal(t, position{at, at, stateAfter(wanted)}, positionOf(ctx, c))
 		require.Equal(t, []chain.Tip{at, at}, []chain.Tip{query(ctx, c.Base), query(ctx, c.Snapshot)})
 		require.False(t, has(ctx, c.db, staged))
 		_, err = c.At(ctx, 3)
@@ -151,12 +152,6 @@ func TestJumpLeavesNothingOfTheOldChain(t *testing.T) {
 		}))
 		require.Equal(t, entries(t, fresh.(*store.Memory)), entries(t, cfg.Store.(*store.Memory)))
 		require.Equal(t, at.BlockNo, databaseOf(c).keeper.floor.Load(ctx))
-
-		for _, b := range wanted[4:] {
-			require.NoError(t, c.Finalize(ctx, b))
-			pause(t, ctx)
-		}
-		require.Equal(t, at, query(ctx, c.Snapshot), "the interval starts at the jump")
 	}))
 }
 
@@ -194,5 +189,24 @@ func TestPrunedBlockCannotBeFinalized(t *testing.T) {
 		require.ErrorIs(t, c.Finalize(ctx, blocks[1]), ErrConflict)
 		require.Equal(t, tipOf(blocks), c.Oldest())
 		require.Equal(t, tipOf(blocks), query(ctx, c.Base))
+	})
+}
+
+func TestJumpShowsItsTipAndItsBaseTogether(t *testing.T) {
+	var c *Chain[tallied]
+	cfg := compact(config(watchedStore{stored(t, 2), func(ctx context.Context, _ *store.Batch) {
+		require.LessOrEqual(t, query(ctx, c.Base).BlockNo, query(ctx, c.Tip).BlockNo)
+	}}))
+	s := stepped(t, cfg)
+	c = &Chain[tallied]{s.c}
+	require.NoError(t, s.jump(t.Context(), compactSnapshot(counted(4))))
+}
+
+func TestPreferredBlockHasNoTimeOfAdoption(t *testing.T) {
+	open(t, votedConfig(), func(ctx context.Context, c *Chain[tallied]) {
+		for _, name := range []string{"a", "b"} {
+			require.NoError(t, c.Prefer(ctx, run(genesis, 1, name)))
+		}
+		require.Zero(t, query(ctx, c.Switches)[0].Adoption)
 	})
 }

@@ -36,7 +36,8 @@ const (
 type faulty struct {
 	store.Store
 	how     string
-	left    int // counts down to the interrupted operation
+	left    int    // counts down to the interrupted operation
+	unread  string // the kind of key that the failed read was for
 	stop    func()
 	observe func(*store.Batch, store.Durability)
 }
@@ -51,6 +52,7 @@ func (f *faulty) strikes(how string) bool {
 
 func (f *faulty) Get(key []byte) ([]byte, error) {
 	if f.strikes(failedRead) {
+		f.unread = string(key[len(disk.Prefix)])
 		return nil, errBroken
 	}
 	return f.Store.Get(key)
@@ -58,6 +60,7 @@ func (f *faulty) Get(key []byte) ([]byte, error) {
 
 func (f *faulty) Scan(from, to []byte) iter.Seq2[store.Entry, error] {
 	if f.strikes(failedRead) {
+		f.unread = string(from[len(disk.Prefix)])
 		return func(yield func(store.Entry, error) bool) { yield(store.Entry{}, errBroken) }
 	}
 	return f.Store.Scan(from, to)
@@ -110,8 +113,9 @@ func compactSnapshot(blocks []chain.Block) chain.Snapshot {
 
 // script is a series of calls, each of which moves the selection at most once.
 type script struct {
-	cfg   Config[tallied]
-	calls []func(context.Context, *Chain[tallied]) error
+	cfg      Config[tallied]
+	optional []string // kinds of keys for whose reading there may be a fallback
+	calls    []func(context.Context, *Chain[tallied]) error
 }
 
 func (s *script) call(f func(context.Context, *Chain[tallied]) error) { s.calls = append(s.calls, f) }
@@ -130,7 +134,7 @@ func (s *script) add(blocks ...chain.Block) {
 
 // votedScript stages a fork, prefers it, finalizes, takes snapshots, prunes and jumps.
 func votedScript() script {
-	s := script{cfg: compact(votedConfig())}
+	s := script{cfg: compact(votedConfig()), optional: []string{"h"}}
 	s.cfg.K, s.cfg.SnapshotEvery, s.cfg.Retain = 2, 1, 1
 	s.cfg.VolatileBytesMax, s.cfg.StagedBytesMax = 1000, 10_000
 	s.cfg.CheckLink = func(_, _ *chain.Header, _ tallied) error { return nil }
@@ -151,6 +155,7 @@ func votedScript() script {
 func resumedScript(t *testing.T) script {
 	s, ours := script{cfg: compact(snapshotsAtEnd(store.NewMemory()))}, run(genesis, 3, "ours")
 	s.cfg.K, s.cfg.CompareHeaders = 2, byLength
+	s.optional = []string{"h", "b", "s"} // Open passes over a snapshot that it cannot use
 	open(t, s.cfg, func(ctx context.Context, c *Chain[tallied]) { add(t, ctx, c, ours...) })
 	s.add(run(tipOf(ours[:2]), 2, "fork")...)
 	s.call(func(ctx context.Context, c *Chain[tallied]) error { return c.Jump(ctx, compactSnapshot(counted(4))) })
@@ -210,9 +215,11 @@ func TestInterruptionAtEveryStepIsReportedAndLosesNothing(t *testing.T) {
 					break
 				}
 				switch {
-				case how == stopInWrite && err != nil:
+				case err == nil && (how == stopInWrite || slices.Contains(s.optional, st.unread)):
+					require.Equal(t, want, reached, "%s: %d", how, n)
+				case how == stopInWrite:
 					require.ErrorIs(t, err, context.Canceled, "%s: %d", how, n)
-				case how == refusedWrite || how == failedWrite || err != nil: // some reads have a fallback
+				default:
 					require.ErrorIs(t, err, errBroken, "%s: %d", how, n)
 				}
 				require.NotErrorIs(t, err, ErrInvalid, "%s: %d", how, n)

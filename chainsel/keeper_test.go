@@ -51,12 +51,15 @@ func TestWhichSnapshotsANewOneLeaves(t *testing.T) {
 		retainStates, retain int
 		want                 []int
 	}{
-		"the oldest above the anchor":  {stored: []chain.BlockNo{9, 8, 5}, at: 10, anchor: 5, want: []int{10, 8, 5}},
-		"one at the anchor is final":   {stored: []chain.BlockNo{5, 4, 3}, at: 10, anchor: 5, want: []int{10, 5, 4}},
-		"as many as RetainStates need": {stored: []chain.BlockNo{25, 20, 15}, at: 30, anchor: 30, retainStates: 10, want: []int{30, 25, 20}},
-		"a lower Retain counts":        {stored: []chain.BlockNo{25, 20, 15}, at: 30, anchor: 30, retainStates: 99, retain: 10, want: []int{30, 25, 20}},
-		"a jump has passed it":         {at: 4, anchor: 4, floor: 5},
-		"a jump has reached it":        {at: 5, anchor: 5, floor: 5, want: []int{5}},
+		"the oldest above the anchor":   {stored: []chain.BlockNo{9, 8, 5}, at: 10, anchor: 5, want: []int{10, 8, 5}},
+		"one at the anchor is final":    {stored: []chain.BlockNo{5, 4, 3}, at: 10, anchor: 5, want: []int{10, 5, 4}},
+		"as many as RetainStates need":  {stored: []chain.BlockNo{25, 20, 15}, at: 30, anchor: 30, retainStates: 10, want: []int{30, 25, 20}},
+		"a lower Retain counts":         {stored: []chain.BlockNo{25, 20, 15}, at: 30, anchor: 30, retainStates: 99, retain: 10, want: []int{30, 25, 20}},
+		"the same height again":         {stored: []chain.BlockNo{10, 5}, at: 10, anchor: 10, want: []int{10, 5}},
+		"all that are newer":            {stored: []chain.BlockNo{9, 8, 3}, at: 5, anchor: 5, want: []int{9, 8, 5, 3}},
+		"RetainStates above the anchor": {stored: []chain.BlockNo{9, 8}, at: 10, anchor: 5, retainStates: 3, want: []int{10, 9, 8}},
+		"a jump has passed it":          {at: 4, anchor: 4, floor: 5},
+		"a jump has reached it":         {at: 5, anchor: 5, floor: 5, want: []int{5}},
 	} {
 		cfg := saving()
 		cfg.RetainStates, cfg.Retain = c.retainStates, c.retain

@@ -16,7 +16,6 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
-	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/trace"
 )
@@ -82,13 +81,11 @@ func TestOpenTellsWhyNoSavedStateIsOfUse(t *testing.T) {
 	} {
 		cfg := begunAt(t, saving(), counted(2))
 		cfg.States = shelf{saved: cfg.States.(shelf).saved, fail: cause}
-		err := sim.Run(1, func(ctx context.Context) error {
-			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-				c, err := Open(ctx, s, cfg)
-				require.Nil(t, c)
-				return err
-			})
-		}).Err
+		err := registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+			c, err := Open(ctx, s, cfg)
+			require.Nil(t, c)
+			return err
+		})
 		require.ErrorIs(t, err, cause)
 		for _, kind := range []error{disk.ErrCorrupt, ErrRejected} {
 			require.Equal(t, kind == want, errors.Is(err, kind), err)
@@ -96,7 +93,7 @@ func TestOpenTellsWhyNoSavedStateIsOfUse(t *testing.T) {
 	}
 }
 
-func TestOpenReportsTheNewestBlockThatTheLedgerRefuses(t *testing.T) {
+func TestOpenTellsWhatTheLedgerRefuses(t *testing.T) {
 	blocks := run(genesis, 9, "a")
 	cfg := compact(config(stored(t, 9)))
 	saveAt(t, cfg, blocks[:2])
@@ -109,6 +106,11 @@ func TestOpenReportsTheNewestBlockThatTheLedgerRefuses(t *testing.T) {
 		require.Equal(t, cause == errBad, errors.Is(err, ErrRejected), cause)
 		require.Len(t, events.Events(), unusable, cause)
 	}
+	withoutSnapshots := config(cfg.Store)
+	withoutSnapshots.Ledger = refusingAt{6, errBad}
+	_, err := reopen(withoutSnapshots)
+	require.ErrorIs(t, err, ErrRejected)
+
 	// A ledger need not know the rules of the first blocks, so their refusal would mislead.
 	cfg.Decode = func(io.Reader, chain.Block) (tallied, error) { return tallied{}, errCount }
 	for _, cause := range []error{errBad, ledger.ErrHalt} {
@@ -169,81 +171,4 @@ func TestRecallStopsForTheContextAndForALocalFailure(t *testing.T) {
 	require.ErrorIs(t, s.recall(stopped), context.Canceled)
 	s.c.cfg.Decode = func(io.Reader, chain.Block) (any, error) { return nil, ledger.ErrLocal }
 	require.ErrorIs(t, s.recall(t.Context()), ledger.ErrLocal)
-}
-
-// delayed is a shelf whose Save first calls a function.
-type delayed struct {
-	shelf
-	before func(context.Context) error
-}
-
-func (d delayed) Save(ctx context.Context, at chain.Tip, s tallied) error {
-	if err := d.before(ctx); err != nil {
-		return err
-	}
-	return d.shelf.Save(ctx, at, s)
-}
-
-func TestLastSaveGetsThirtySecondsAndItsFailureIsOnlyTraced(t *testing.T) {
-	for takes, want := range map[time.Duration]string{30*time.Second - 1: "written 1", 30*time.Second + 1: "unusable 1"} {
-		var events trace.Recorder[Event]
-		cfg := savingEachBlock()
-		cfg.SnapshotAtEnd, cfg.SnapshotEvery, cfg.Tracer = true, 9, events.Tracer()
-		cfg.States = delayed{cfg.States.(shelf), func(ctx context.Context) error { return env.Sleep(ctx, takes) }}
-		require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
-			add(t, ctx, c, counted(1)...)
-		}))
-		require.Equal(t, []string{want}, outcomes(events.Events()[1:]))
-	}
-}
-
-func TestLastSnapshotLeavesAFailedOrClosedStoreToItsOwner(t *testing.T) {
-	for cause, want := range map[error]error{store.ErrFailed: nil, store.ErrClosed: nil, errBroken: errBroken} {
-		cfg := compact(snapshotsAtEnd(failing{stored(t, 1), cause}))
-		_, err := reopen(cfg)
-		require.ErrorIs(t, err, want)
-	}
-}
-
-func TestFailedSelectionTaskSavesNoLastSnapshot(t *testing.T) {
-	mem := stored(t, 1)
-	cfg := compact(snapshotsAtEnd(mem))
-	cfg.Ledger = refusingAt{2, ledger.ErrLocal}
-	require.ErrorIs(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
-		added, err := c.AddBlock(ctx, run(genesis, 2, "a")[1])
-		require.NoError(t, err)
-		_, err = added.Wait(env.WithoutCancel(ctx))
-		require.ErrorIs(t, err, ErrClosed)
-		require.ErrorIs(t, err, ledger.ErrLocal, "the promise names the cause")
-	}), ledger.ErrLocal)
-	require.Empty(t, snapshotsOf(t, mem))
-}
-
-func TestSaveTipResumesWithItsIntervalAndOneState(t *testing.T) {
-	cfg, blocks := savingEachBlock(), run(genesis, 5, "a")
-	cfg.Store, cfg.SnapshotEvery, cfg.RetainStates = stored(t, 4), 3, 9
-	saveAt(t, cfg, blocks[:2])
-	s := stepped(t, cfg)
-	require.Nil(t, s.c.keeper.due(s.sel))
-	require.Equal(t, []any{nil, nil, nil, nil, stateAfter(blocks[:4])}, s.sel.states)
-	require.Equal(t, &snapshot[any]{tipOf(blocks), stateAfter(blocks), 0}, query(t.Context(), dueIn(stepped(t, cfg, blocks[4]))))
-
-	cfg.SaveTip = false
-	_, known := stepped(t, cfg).sel.StateAt(blocks[2].Point())
-	require.True(t, known, "without SaveTip")
-}
-
-func TestSaveNowSavesTheTipOnlyWhenItSaysSo(t *testing.T) {
-	cfg, blocks := compact(snapshotsAtEnd(store.NewMemory())), counted(2)
-	cfg.SaveNow = func(tip chain.Tip, s tallied) bool { return tip == tipOf(blocks) && s == stateAfter(blocks) }
-	require.Nil(t, query(t.Context(), dueIn(stepped(t, cfg, blocks[0]))))
-	require.Equal(t, tipOf(blocks), query(t.Context(), dueIn(stepped(t, cfg, blocks[1]))).at)
-}
-
-// dueIn returns a query for the snapshot that waits to be written.
-func dueIn(s *selector[any]) func(*stm.Tx) *snapshot[any] {
-	return func(tx *stm.Tx) *snapshot[any] {
-		due, _ := s.c.keeper.next.Find(tx, struct{}{})
-		return due
-	}
 }

@@ -1,6 +1,7 @@
 package disk_test
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"strings"
@@ -122,6 +123,30 @@ func TestSweepDeletesOnlyChunksWithoutAManifest(t *testing.T) {
 	change(d, func(b *store.Batch) { d.Drop(b, 2) })
 	require.NoError(t, d.Sweep(t.Context()))
 	require.Equal(t, "b1 b2 b3 f h1 h2 h3 t v2", keys(t, d))
+}
+
+// A real store shows a queued deletion only later.
+func TestSweepEndsBeforeItsDeletionsAreVisible(t *testing.T) {
+	d := storedChain(t)
+	change(d, func(b *store.Batch) { d.Drop(b, 2) })
+	st := &queueing{Store: d.Store}
+	d.Store = st
+	require.NoError(t, d.Sweep(t.Context()))
+	require.True(t, st.full)
+}
+
+// queueing is a store that accepts one batch and never applies it.
+type queueing struct {
+	store.Store
+	full bool
+}
+
+func (q *queueing) Apply(context.Context, *store.Batch, store.Durability) (*store.Ticket, error) {
+	if q.full {
+		return nil, errBroken
+	}
+	q.full = true
+	return store.NewTicket(), nil
 }
 
 func TestStagedBodyIsReadableWhileItMovesIntoTheChain(t *testing.T) {

@@ -150,3 +150,9 @@ func TestStateWriterStopsAtItsFirstError(t *testing.T) {
 	require.ErrorIs(t, w.Finish().Err, errBroken)
 	require.Zero(t, left)
 }
+
+func TestUnstageReportsADamagedHeader(t *testing.T) {
+	d := storedChain(t)
+	change(d, func(b *store.Batch) { b.Put(d.Key('h', 2), nil) })
+	require.ErrorIs(t, d.Unstage(new(store.Batch), disk.Staged{BlockNo: 2}), disk.ErrCorrupt)
+}
