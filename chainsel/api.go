@@ -147,8 +147,8 @@ func (c *Chain[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snapsho
 }
 
 // Finalized returns the newest block that cannot be rolled back. With Config.ExternalFinality, that is
-// the highest block that [Chain.Finalize] has accepted. Otherwise it is the anchor of the selection,
-// which is the block just before Selection.Fragment's first header.
+// the highest block that [Chain.Finalize] has accepted, or the block of a later jump. Otherwise it is
+// the anchor of the selection, which is the block just before Selection.Fragment's first header.
 func (c *Chain[S]) Finalized(tx *stm.Tx) chain.Tip { return c.db.Finalized(tx) }
 
 // Prefer selects a branch regardless of Config.Order, even one that is shorter than the selection. It
@@ -223,7 +223,7 @@ func (c *Chain[S]) At(ctx context.Context, n chain.BlockNo) (*chain.Header, erro
 // when the iteration starts. An error ends the iteration, and is one of these:
 //
 //   - ErrNotFound before any block: no known chain leads from the first point to the second;
-//   - ErrNotFound later: a block was rolled back meanwhile, and the volatile part had no room for it;
+//   - ErrNotFound later: a block was pruned meanwhile, or rolled back without room in the volatile part;
 //   - ErrLimit: the range has more than Config.RangeMax blocks;
 //   - the error of ctx or of the store, or a *disk.CorruptError.
 func (c *Chain[S]) Range(ctx context.Context, from, to chain.Point) iter.Seq2[chain.Block, error] {

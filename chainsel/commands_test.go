@@ -16,7 +16,7 @@ import (
 )
 
 // slowStore takes a second of simulated time for each batch.
-func slowStore() store.Store {
+func slowStore() watchedStore {
 	return watchedStore{store.NewMemory(), func(ctx context.Context, _ *store.Batch) {
 		_ = env.Sleep(ctx, time.Second) // Apply reports the end of ctx
 	}}
@@ -39,7 +39,7 @@ func TestCommandsAndBlocksThatArriveDuringAWriteAreAllHandled(t *testing.T) {
 			s.Go("finalize", func(ctx context.Context) error { return c.Finalize(ctx, b) })
 		}
 		require.NoError(t, env.Sleep(ctx, time.Minute))
-		require.Equal(t, position{tipOf(voted), tipOf(voted[:2]), stateAfter(voted)}, positionOf(ctx, c))
+		require.Equal(t, position{tipOf(voted), tipOf(voted[:2]), 0, stateAfter(voted)}, positionOf(ctx, c))
 	}))
 }
 
@@ -119,70 +119,6 @@ func TestFirstStepOfPreferIncludesTheHeldPartOfTheFork(t *testing.T) {
 	}
 }
 
-func TestJumpLeavesNothingOfTheOldChain(t *testing.T) {
-	ours, wanted := run(genesis, 5, "ours"), counted(4)
-	cfg := compact(stagingConfig(store.NewMemory()))
-	cfg.ExternalFinality, cfg.K, cfg.SnapshotEvery = true, 2, 2
-	cfg.VolatileBytesMax = 5000
-	staged := large(tipOf(ours[:3]), 1, "staged")[0]
-	fresh := begunAt(t, votedConfig(), wanted).Store
-	require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
-		for _, b := range ours[:3] {
-			require.NoError(t, c.Finalize(ctx, b))
-		}
-		add(t, ctx, c, ours[3])
-		f, err := c.NewFollower(ctx)
-		require.NoError(t, err)
-		require.True(t, query(ctx, func(tx *stm.Tx) bool {
-			_, found := f.Intersect(tx, []chain.Point{ours[3].Point()})
-			return found
-		}))
-		add(t, ctx, c, ours[4], staged)
-
-		require.NoError(t, c.Jump(ctx, compactSnapshot(wanted)))
-		at := tipOf(wanted)
-		require.Equal(t, position{at, at, stateAfter(wanted)}, positionOf(ctx, c))
-		require.Equal(t, []chain.Tip{at, at}, []chain.Tip{query(ctx, c.Base), query(ctx, c.Snapshot)})
-		require.False(t, has(ctx, c.db, staged))
-		_, err = c.At(ctx, 3)
-		require.ErrorIs(t, err, ErrNotFound)
-		require.True(t, query(ctx, func(tx *stm.Tx) bool {
-			f.Next(tx) // rolls back to below the snapshot
-			return f.Pruned(tx)
-		}))
-		require.Equal(t, entries(t, fresh.(*store.Memory)), entries(t, cfg.Store.(*store.Memory)))
-		require.Equal(t, at.BlockNo, databaseOf(c).keeper.floor.Load(ctx))
-	}))
-}
-
-func TestJumpWaitsForTheSnapshotThatIsBeingWritten(t *testing.T) {
-	cfg, wanted := compact(savingEachBlock()), counted(9)
-	delays := []time.Duration{time.Minute, 0}
-	cfg.States = delayed{cfg.States.(shelf), func(ctx context.Context) error {
-		delay := delays[0]
-		delays = delays[1:]
-		return env.Sleep(ctx, delay)
-	}}
-	require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
-		add(t, ctx, c, after(genesis, "old"))
-		pause(t, ctx)
-		require.NoError(t, c.Jump(ctx, compactSnapshot(wanted)))
-		require.NoError(t, env.Sleep(ctx, time.Hour))
-		require.Equal(t, tipOf(wanted), query(ctx, c.Snapshot))
-	}))
-	require.Equal(t, []int{9}, snapshotsOf(t, cfg.Store.(*store.Memory)))
-}
-
-func TestRefusedJumpDoesNotPreventTheLastSnapshot(t *testing.T) {
-	for want, refused := range map[error]chain.Snapshot{ErrInvalid: {}, ErrConflict: compactSnapshot(counted(1))} {
-		mem := stored(t, 7)
-		open(t, compact(snapshotsAtEnd(mem)), func(ctx context.Context, c *Chain[tallied]) {
-			require.ErrorIs(t, c.Jump(ctx, refused), want)
-		})
-		require.Equal(t, []int{7}, snapshotsOf(t, mem))
-	}
-}
-
 func TestPrunedBlockCannotBeFinalized(t *testing.T) {
 	blocks := counted(3)
 	open(t, begunAt(t, votedConfig(), blocks), func(ctx context.Context, c *Chain[tallied]) {
@@ -192,16 +128,6 @@ func TestPrunedBlockCannotBeFinalized(t *testing.T) {
 	})
 }
 
-func TestJumpShowsItsTipAndItsBaseTogether(t *testing.T) {
-	var c *Chain[tallied]
-	cfg := compact(config(watchedStore{stored(t, 2), func(ctx context.Context, _ *store.Batch) {
-		require.LessOrEqual(t, query(ctx, c.Base).BlockNo, query(ctx, c.Tip).BlockNo)
-	}}))
-	s := stepped(t, cfg)
-	c = &Chain[tallied]{s.c}
-	require.NoError(t, s.jump(t.Context(), compactSnapshot(counted(4))))
-}
-
 func TestPreferredBlockHasNoTimeOfAdoption(t *testing.T) {
 	open(t, votedConfig(), func(ctx context.Context, c *Chain[tallied]) {
 		for _, name := range []string{"a", "b"} {
@@ -209,4 +135,18 @@ func TestPreferredBlockHasNoTimeOfAdoption(t *testing.T) {
 		}
 		require.Zero(t, query(ctx, c.Switches)[0].Adoption)
 	})
+}
+
+func TestCommandThatWasCarriedOutSucceedsEvenIfTheChainEnds(t *testing.T) {
+	c := stepped(t, votedConfig()).c
+	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		s.Go("prefer", func(ctx context.Context) error { return c.Prefer(ctx, nil) })
+		return stm.Do(ctx, func(tx *stm.Tx) error {
+			cmd := c.command.Get(tx)
+			tx.Check(cmd != nil)
+			cmd.done.Set(tx, true)
+			c.ended.Set(tx, ErrClosed)
+			return nil
+		})
+	}))
 }

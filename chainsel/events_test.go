@@ -1,12 +1,14 @@
 package chainsel
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/store"
 )
 
 // The kinds are labels of metrics.
@@ -46,5 +48,24 @@ func TestLongestBreaksTiesByHashAndThenBySlot(t *testing.T) {
 		require.Positive(t, Longest{}.Compare(better, worse), why)
 		require.Negative(t, Longest{}.Compare(worse, better), why)
 		require.Equal(t, why, Longest{}.Why(better, worse))
+	}
+}
+
+func TestEventsAndResultsNameTheSelectedTipOnceItIsVisible(t *testing.T) {
+	ctx, cfg, ours := t.Context(), config(store.NewMemory()), run(genesis, 3, "ours")
+	var s *selector[any]
+	cfg.Tracer = func(ctx context.Context, e Event) {
+		require.Equal(t, query(ctx, s.c.Tip), e.Tip)
+		_, remembered := s.c.invalid.Load(ctx).Get(e.Block.Point.Hash)
+		require.Equal(t, e.Verdict == Invalid, remembered)
+	}
+	s = stepped(t, cfg)
+	inOneRound(t, s, ours...)
+	side, far := after(genesis, "side"), orphan(9, "far")
+	inOneRound(t, s, side, far, after(tipOf(ours), "bad"))
+	for _, known := range []chain.Block{ours[0], side, far} {
+		added, err := s.c.AddBlock(ctx, known)
+		require.NoError(t, err)
+		require.Equal(t, tipOf(ours), added.stage.Load(ctx).result.Tip)
 	}
 }

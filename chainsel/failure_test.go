@@ -62,3 +62,51 @@ func TestNoMoveLeadsToAnOrphan(t *testing.T) {
 	_, err = selector.moveTo(selector.vol.add(orphan(2, "a"), false))
 	require.ErrorContains(t, err, "does not reach the selection")
 }
+
+func TestReadersReportEveryFailureOfTheStore(t *testing.T) {
+	ctx, blocks := t.Context(), run(genesis, 9, "a")
+	st := &faulty{Store: stored(t, 9), how: failedRead}
+	cfg := compact(config(st))
+	saveAt(t, cfg, blocks[:2])
+	c := &Chain[tallied]{stepped(t, cfg).c}
+	for name, read := range map[string]func() (any, error){
+		"At":     func() (any, error) { return c.At(ctx, 2) },
+		"anchor": func() (any, error) { return c.At(ctx, 4) },
+		"Range":  func() (any, error) { return collect(ctx, c, blocks[0].Point(), blocks[1].Point()) },
+		"StateAt": func() (any, error) {
+			_, state, err := c.StateAt(ctx, 3)
+			return state, err
+		},
+		"OpenSnapshot": func() (any, error) {
+			s, err := c.OpenSnapshot(ctx, 1)
+			return []any{s.After, s.Headers}, err
+		},
+		"OpenSnapshotAt": func() (any, error) {
+			s, err := c.OpenSnapshotAt(ctx, 2)
+			return s.After, err
+		},
+		"Intersect": func() (any, error) {
+			assign(t, databaseOf(c).failed, nil)
+			f, err := c.NewFollower(ctx)
+			require.NoError(t, err)
+			step := query(ctx, func(tx *stm.Tx) chain.Step {
+				f.Intersect(tx, []chain.Point{blocks[0].Point()})
+				step, _ := f.Next(tx)
+				return step
+			})
+			return step.To, databaseOf(c).failed.Load(ctx)
+		},
+	} {
+		st.left = 0
+		want, err := read()
+		require.NoError(t, err, name)
+		for n := 1; st.left <= 0; n++ {
+			st.left = n
+			if got, err := read(); err != nil {
+				require.ErrorIs(t, err, errBroken, "%s: %d", name, n)
+			} else {
+				require.Equal(t, want, got, "%s: %d", name, n)
+			}
+		}
+	}
+}

@@ -139,7 +139,7 @@ func votedScript() script {
 	s.cfg.VolatileBytesMax, s.cfg.StagedBytesMax = 1000, 10_000
 	s.cfg.CheckLink = func(_, _ *chain.Header, _ tallied) error { return nil }
 	staged := after(genesis, strings.Repeat(".", 1000))
-	rest := run(staged.Header.Tip(), 3, "rest")
+	rest := run(staged.Header.Tip(), 5, "rest")
 	s.add(run(genesis, 2, "ours")...)
 	s.add(staged)
 	s.call(func(ctx context.Context, c *Chain[tallied]) error { return c.Prefer(ctx, []chain.Block{staged}) })
@@ -147,7 +147,8 @@ func votedScript() script {
 		s.call(func(ctx context.Context, c *Chain[tallied]) error { return c.Finalize(ctx, b) })
 	}
 	s.add(run(tipOf(rest), 1, "last")...)
-	s.call(func(ctx context.Context, c *Chain[tallied]) error { return c.Jump(ctx, compactSnapshot(counted(7))) })
+	s.call(func(ctx context.Context, c *Chain[tallied]) error { return c.Prefer(ctx, nil) })
+	s.call(func(ctx context.Context, c *Chain[tallied]) error { return c.Jump(ctx, compactSnapshot(counted(9))) })
 	return s
 }
 
@@ -165,18 +166,19 @@ func resumedScript(t *testing.T) script {
 // position is what a restart must not lose.
 type position struct {
 	tip, final chain.Tip
+	anchor     chain.BlockNo
 	state      tallied
 }
 
 func positionOf(ctx context.Context, c *Chain[tallied]) position {
 	return query(env.WithoutCancel(ctx), func(tx *stm.Tx) position {
-		return position{c.Tip(tx), c.Finalized(tx), c.Selection(tx).State}
+		return position{c.Tip(tx), c.Finalized(tx), c.Selection(tx).Fragment.Anchor().BlockNo, c.Selection(tx).State}
 	})
 }
 
 // play runs a script on st, which gets a copy of the script's store. It returns the positions after
-// Open and after each call that succeeded.
-func (s script) play(st *faulty) (reached []position, _ error) {
+// Open and after each call that succeeded, and the one that readers saw last.
+func (s script) play(st *faulty) (reached []position, shown position, _ error) {
 	st.Store = s.cfg.Store.(*store.Memory).Reopen()
 	s.cfg.Store = st
 	report := sim.Run(1, func(ctx context.Context) error {
@@ -188,6 +190,7 @@ func (s script) play(st *faulty) (reached []position, _ error) {
 				return err
 			}
 			reached = append(reached, positionOf(ctx, c))
+			defer func() { shown = positionOf(ctx, c) }()
 			for _, call := range s.calls {
 				if err := call(ctx, c); err != nil {
 					return err
@@ -200,17 +203,30 @@ func (s script) play(st *faulty) (reached []position, _ error) {
 			return nil
 		})
 	})
-	return reached, report.Err
+	return reached, shown, report.Err
+}
+
+// restart opens what a run has left, reads all its blocks, and returns its position.
+func (s script) restart(t *testing.T, st store.Store) position {
+	s.cfg.Store = st
+	s.cfg.K += 9 // only the stored anchor says what is final
+	ctx, c := t.Context(), &Chain[tallied]{stepped(t, s.cfg).c}
+	found := positionOf(ctx, c)
+	for n := max(1, c.Oldest().BlockNo); n <= found.tip.BlockNo; n++ {
+		_, err := c.BlockAt(ctx, n)
+		require.NoError(t, err)
+	}
+	return found
 }
 
 func TestInterruptionAtEveryStepIsReportedAndLosesNothing(t *testing.T) {
 	for _, s := range []script{votedScript(), resumedScript(t)} {
-		want, err := s.play(new(faulty))
+		want, _, err := s.play(new(faulty))
 		require.NoError(t, err)
 		for _, how := range []string{failedRead, refusedWrite, failedWrite, stopInWrite} {
 			for n := 1; ; n++ {
 				st := &faulty{how: how, left: n}
-				reached, err := s.play(st)
+				reached, shown, err := s.play(st)
 				if st.left > 0 {
 					break
 				}
@@ -226,12 +242,12 @@ func TestInterruptionAtEveryStepIsReportedAndLosesNothing(t *testing.T) {
 				require.NotErrorIs(t, err, disk.ErrCorrupt, "%s: %d", how, n)
 				require.True(t, slices.Equal(want[:len(reached)], reached), "%s: %d", how, n)
 
-				cfg := s.cfg
-				cfg.Store = st.Store
-				found := positionOf(t.Context(), &Chain[tallied]{stepped(t, cfg).c})
+				found := s.restart(t, st.Store)
 				// The interrupted call may have taken effect. Finalize does so in two steps.
 				before, next := want[max(len(reached)-1, 0)], want[min(len(reached), len(want)-1)]
-				require.Contains(t, []position{before, next, {next.tip, before.final, next.state}}, found, "%s: %d", how, n)
+				steps := []position{before, {next.tip, before.final, next.anchor, next.state}, next}
+				require.Contains(t, steps, found, "%s: %d", how, n)
+				require.LessOrEqual(t, slices.Index(steps, shown), slices.Index(steps, found), "%s: %d", how, n)
 			}
 		}
 	}
@@ -241,7 +257,7 @@ func TestEveryWriteIsAsDurableAsItMustBe(t *testing.T) {
 	for given, configured := range map[store.Durability]store.Durability{0: store.Durable, store.Visible: store.Visible} {
 		s, seen := votedScript(), map[string]store.Durability{}
 		s.cfg.Durability = given
-		_, err := s.play(&faulty{observe: func(b *store.Batch, d store.Durability) {
+		_, _, err := s.play(&faulty{observe: func(b *store.Batch, d store.Durability) {
 			purpose := purposeOf(b)
 			if weakest, ok := seen[purpose]; purpose != "" && (!ok || d < weakest) {
 				seen[purpose] = d

@@ -5,10 +5,14 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -100,4 +104,98 @@ func TestTheEventOfAJumpHasBothTips(t *testing.T) {
 	})
 	require.Len(t, *traced, 1)
 	require.Equal(t, Switch{From: tipOf(blocks[:8]), To: tipOf(blocks)}, (*traced)[0].Move)
+}
+
+func TestJumpLeavesNothingOfTheOldChain(t *testing.T) {
+	ours, wanted := run(genesis, 5, "ours"), counted(4)
+	cfg := compact(stagingConfig(store.NewMemory()))
+	cfg.ExternalFinality, cfg.K, cfg.SnapshotEvery = true, 2, 2
+	cfg.VolatileBytesMax = 5000
+	staged := large(tipOf(ours[:3]), 1, "staged")[0]
+	fresh := begunAt(t, votedConfig(), wanted).Store
+	require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
+		for _, b := range ours[:3] {
+			require.NoError(t, c.Finalize(ctx, b))
+		}
+		add(t, ctx, c, ours[3])
+		f, err := c.NewFollower(ctx)
+		require.NoError(t, err)
+		require.True(t, query(ctx, func(tx *stm.Tx) bool {
+			_, found := f.Intersect(tx, []chain.Point{ours[3].Point()})
+			return found
+		}))
+		add(t, ctx, c, ours[4], staged)
+
+		require.NoError(t, c.Jump(ctx, compactSnapshot(wanted)))
+		at := tipOf(wanted)
+		require.Equal(t, position{at, at, at.BlockNo, stateAfter(wanted)}, positionOf(ctx, c))
+		require.Equal(t, []chain.Tip{at, at}, []chain.Tip{query(ctx, c.Base), query(ctx, c.Snapshot)})
+		require.False(t, has(ctx, c.db, staged))
+		_, err = c.At(ctx, 3)
+		require.ErrorIs(t, err, ErrNotFound)
+		require.True(t, query(ctx, func(tx *stm.Tx) bool {
+			f.Next(tx) // rolls back to below the snapshot
+			return f.Pruned(tx)
+		}))
+		require.Equal(t, entries(t, fresh.(*store.Memory)), entries(t, cfg.Store.(*store.Memory)))
+		require.Equal(t, at.BlockNo, databaseOf(c).keeper.floor.Load(ctx))
+	}))
+}
+
+func TestJumpWaitsForTheSnapshotThatIsBeingWritten(t *testing.T) {
+	cfg, wanted := compact(savingEachBlock()), counted(9)
+	delays := []time.Duration{time.Minute, 0}
+	cfg.States = delayed{cfg.States.(shelf), func(ctx context.Context) error {
+		delay := delays[0]
+		delays = delays[1:]
+		return env.Sleep(ctx, delay)
+	}}
+	require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
+		add(t, ctx, c, after(genesis, "old"))
+		pause(t, ctx)
+		require.NoError(t, c.Jump(ctx, compactSnapshot(wanted)))
+		require.NoError(t, env.Sleep(ctx, time.Hour))
+		require.Equal(t, tipOf(wanted), query(ctx, c.Snapshot))
+	}))
+	require.Equal(t, []int{9}, snapshotsOf(t, cfg.Store.(*store.Memory)))
+}
+
+func TestRefusedJumpDoesNotPreventTheLastSnapshot(t *testing.T) {
+	for want, refused := range map[error]chain.Snapshot{ErrInvalid: {}, ErrConflict: compactSnapshot(counted(1))} {
+		mem := stored(t, 7)
+		open(t, compact(snapshotsAtEnd(mem)), func(ctx context.Context, c *Chain[tallied]) {
+			require.ErrorIs(t, c.Jump(ctx, refused), want)
+		})
+		require.Equal(t, []int{7}, snapshotsOf(t, mem))
+	}
+}
+
+func TestJumpShowsItsTipAndItsBaseTogether(t *testing.T) {
+	var c *Chain[tallied]
+	cfg := compact(config(watchedStore{stored(t, 2), func(ctx context.Context, _ *store.Batch) {
+		require.LessOrEqual(t, query(ctx, c.Base).BlockNo, query(ctx, c.Tip).BlockNo)
+	}}))
+	s := stepped(t, cfg)
+	c = &Chain[tallied]{s.c}
+	require.NoError(t, s.jump(t.Context(), compactSnapshot(counted(4))))
+
+	_, _, err := c.StateAt(t.Context(), 1)
+	require.ErrorIs(t, err, ErrNotFound)
+	f, err := c.NewFollower(t.Context())
+	require.NoError(t, err)
+	require.False(t, query(t.Context(), f.Pruned), "a new follower starts at the base")
+}
+
+func TestSweepAfterOpenSparesTheChunksOfAJump(t *testing.T) {
+	st := slowStore()
+	cfg, blocks := compact(config(st)), counted(2)
+	for i := range uint32(3) {
+		put(t, st.Store.(*store.Memory), cfg.disk().ChunkKey(1, i), []byte("left by a crash"))
+	}
+	require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
+		pause(t, ctx)
+		require.NoError(t, c.Jump(ctx, compactSnapshot(blocks)))
+		require.NoError(t, env.Sleep(ctx, time.Minute))
+	}))
+	require.Equal(t, tipOf(blocks), stepped(t, cfg).sel.Tip())
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -75,26 +76,29 @@ func TestFailedExportKeepsNoState(t *testing.T) {
 	k, at := stepped(t, cfg).c.keeper, tipOf(counted(1))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	k.states = loading{k.states, func() error { return errBroken }}
-	_, _, err := k.export(ctx, at, true)
+	k.states = loading{k.states, func(context.Context) error { return errBroken }}
+	_, err := k.pin(ctx, 7) // another reader
+	require.NoError(t, err)
+	_, _, err = k.export(ctx, at, true)
 	require.ErrorIs(t, err, errBroken)
 
-	k.states = loading{k.states, func() error {
+	k.states = loading{k.states, func(ctx context.Context) error {
 		cancel()
+		require.NoError(t, ctx.Err(), "the state must outlast the call")
 		return nil
 	}}
 	_, _, err = k.export(ctx, at, true)
 	require.ErrorIs(t, err, context.Canceled)
-	require.Empty(t, k.exports.Load(t.Context()))
+	require.Equal(t, []chain.BlockNo{7}, k.exports.Load(t.Context()))
 }
 
 // loading replaces the Load of some states.
 type loading struct {
 	ledger.States[any]
-	load func() error
+	load func(context.Context) error
 }
 
-func (l loading) Load(context.Context, chain.Tip) (any, error) { return nil, l.load() }
+func (l loading) Load(ctx context.Context, _ chain.Tip) (any, error) { return nil, l.load(ctx) }
 
 // withSlowPasses runs f on a chain with K = 1 that has saved block 1, and whose states take 10 s to encode.
 func withSlowPasses(t *testing.T, cfg Config[tallied], f func(ctx context.Context, c *Chain[tallied], grow func(to int))) {
@@ -235,4 +239,19 @@ func TestDamagedManifestIsNotServed(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotFound)
 	_, err = c.OpenSnapshotAt(t.Context(), 2)
 	require.ErrorIs(t, err, ErrNotFound)
+}
+
+func TestStateOfAnotherBlockAtTheSameHeightIsNeitherServedNorMeasured(t *testing.T) {
+	cfg, rival := compact(config(stored(t, 2))), run(genesis, 2, "rival")
+	c := stepped(t, cfg).c
+	saveAt(t, cfg, rival)
+	_, err := c.OpenSnapshotAt(t.Context(), 2)
+	require.ErrorIs(t, err, ErrNotFound)
+
+	m := &c.keeper.measurer
+	assign(t, &m.lengths, []disk.Snapshot{{At: tipOf(rival)}})
+	require.False(t, query(t.Context(), func(tx *stm.Tx) bool {
+		_, known := m.known(tx, c.Tip(tx))
+		return known
+	}))
 }

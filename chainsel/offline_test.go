@@ -113,6 +113,7 @@ func TestJumpFinishesAnInterruptedJump(t *testing.T) {
 	cfg := compact(config(&faulty{Store: mem, how: refusedWrite, left: 3})) // after the chunk and the commit
 	require.ErrorIs(t, Jump(t.Context(), cfg, compactSnapshot(blocks)), errBroken)
 	require.ErrorIs(t, Jump(t.Context(), cfg, chain.Snapshot{}), ErrInvalid)
+	require.ErrorIs(t, Jump(t.Context(), cfg, compactSnapshot(run(genesis, 6, "rival"))), ErrConflict)
 	require.NoError(t, Jump(t.Context(), cfg, chain.Snapshot{After: blocks[5]}), "the state is not read again")
 	require.Equal(t, entries(t, begunAt(t, config(store.NewMemory()), blocks).Store.(*store.Memory)), entries(t, mem))
 }

@@ -103,17 +103,19 @@ func TestMissingBodyIsCorruptionUnlessItWasPruned(t *testing.T) {
 
 func TestServedBlocksAreBoundedInNumber(t *testing.T) {
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
-		const count = servedBytesMax/servedEntryBytes + 1
-		served, reads := newServedCache(), 0
-		for i := range 2 * count {
-			key := chain.Hash{byte(i % count), byte(i % count >> 8)}
-			_, err := served.Get(ctx, key, func(context.Context) (chain.Block, error) {
-				reads++
-				return chain.Block{Body: []byte{1}}, nil
-			})
-			require.NoError(t, err)
+		for _, body := range [][]byte{{1}, padding} {
+			count := servedBytesMax/max(len(body), servedEntryBytes) + 1
+			served, reads := newServedCache(), 0
+			for i := range 2 * count {
+				key := chain.Hash{byte(i % count), byte(i % count >> 8)}
+				_, err := served.Get(ctx, key, func(context.Context) (chain.Block, error) {
+					reads++
+					return chain.Block{Body: body}, nil
+				})
+				require.NoError(t, err)
+			}
+			require.Greater(t, reads, count)
 		}
-		require.Greater(t, reads, count)
 		return nil
 	}).Err)
 }
@@ -206,59 +208,18 @@ func TestJumpBelowTheTipMustStayAboveTheAnchor(t *testing.T) {
 	require.Equal(t, tipOf(rival), stepped(t, cfg).sel.Tip())
 }
 
-func TestReadersReportEveryFailureOfTheStore(t *testing.T) {
-	ctx, blocks := t.Context(), run(genesis, 9, "a")
-	st := &faulty{Store: stored(t, 9), how: failedRead}
-	cfg := compact(config(st))
-	saveAt(t, cfg, blocks[:2])
-	c := &Chain[tallied]{stepped(t, cfg).c}
-	for name, read := range map[string]func() (any, error){
-		"At":     func() (any, error) { return c.At(ctx, 2) },
-		"anchor": func() (any, error) { return c.At(ctx, 4) },
-		"Range":  func() (any, error) { return collect(ctx, c, blocks[0].Point(), blocks[1].Point()) },
-		"StateAt": func() (any, error) {
-			_, state, err := c.StateAt(ctx, 3)
-			return state, err
-		},
-		"OpenSnapshot": func() (any, error) {
-			s, err := c.OpenSnapshot(ctx, 1)
-			return []any{s.After, s.Headers}, err
-		},
-		"OpenSnapshotAt": func() (any, error) {
-			s, err := c.OpenSnapshotAt(ctx, 2)
-			return s.After, err
-		},
-		"Intersect": func() (any, error) {
-			assign(t, databaseOf(c).failed, nil)
-			f, err := c.NewFollower(ctx)
-			require.NoError(t, err)
-			step := query(ctx, func(tx *stm.Tx) chain.Step {
-				f.Intersect(tx, []chain.Point{blocks[0].Point()})
-				step, _ := f.Next(tx)
-				return step
-			})
-			return step.To, databaseOf(c).failed.Load(ctx)
-		},
-	} {
-		st.left = 0
-		want, err := read()
-		require.NoError(t, err, name)
-		for n := 1; st.left <= 0; n++ {
-			st.left = n
-			if got, err := read(); err != nil {
-				require.ErrorIs(t, err, errBroken, "%s: %d", name, n)
-			} else {
-				require.Equal(t, want, got, "%s: %d", name, n)
-			}
-		}
-	}
-}
-
 func TestReadThatPruningOvertakesFindsNothing(t *testing.T) {
 	ctx, blocks := t.Context(), counted(8)
 	cfg := saving()
 	cfg.Retain = 1
-	s := stepped(t, cfg, blocks...)
+	var s *selector[any]
+	cfg.Store = watchedStore{cfg.Store, func(context.Context, *store.Batch) {
+		if s != nil {
+			_, err := s.c.At(ctx, 1)
+			require.ErrorIs(t, err, ErrNotFound, "as soon as the deletion begins")
+		}
+	}}
+	s = stepped(t, cfg, blocks...)
 	assign(t, s.c.keeper.floor, 3)
 	_, err := readStored(ctx, s.c, func(d disk.Chain) (*chain.Header, error) {
 		require.NoError(t, s.prune(ctx))
@@ -302,10 +263,24 @@ func TestFollowerFarBehindRollsBackToTheStoredChain(t *testing.T) {
 		query(ctx, next)
 	}
 	inOneRound(t, s, rival[2:]...)
+	next = func(tx *stm.Tx) chain.Point {
+		step, ok := f.Next(tx)
+		require.Equal(t, ok, step.Tip == tipOf(rival))
+		return step.To
+	}
 	st.left = 1
 	require.Zero(t, query(ctx, next))
 	require.ErrorIs(t, s.c.failed.Load(ctx), errBroken)
 	for _, b := range rival[1:] {
 		require.Equal(t, b.Point(), query(ctx, next))
 	}
+}
+
+func TestRangeEndsWithTheCauseOfItsContext(t *testing.T) {
+	blocks := counted(1)
+	c := &Chain[tallied]{stepped(t, config(store.NewMemory()), blocks...).c}
+	ctx, stop := context.WithCancelCause(t.Context())
+	stop(errDone)
+	_, err := c.Block(ctx, blocks[0].Point())
+	require.ErrorIs(t, err, errDone)
 }

@@ -137,6 +137,7 @@ func TestOpenDeletesUselessSnapshotsAndWritesTheOneThatIsDue(t *testing.T) {
 		}))
 	}
 	require.Equal(t, []string{"written 4", "used 4"}, outcomes(events.Events()))
+	require.Equal(t, tipOf(blocks), events.Events()[1].Tip)
 }
 
 func TestEncodedSnapshotOutlastsTheMoveToStates(t *testing.T) {
@@ -171,4 +172,40 @@ func TestRecallStopsForTheContextAndForALocalFailure(t *testing.T) {
 	require.ErrorIs(t, s.recall(stopped), context.Canceled)
 	s.c.cfg.Decode = func(io.Reader, chain.Block) (any, error) { return nil, ledger.ErrLocal }
 	require.ErrorIs(t, s.recall(t.Context()), ledger.ErrLocal)
+}
+
+func TestOpenReadsFewBodiesAheadOfTheLedger(t *testing.T) {
+	withStoredChain(t, func(ctx context.Context, st *bodyReads, _ []chain.Block) {
+		cfg := config(st)
+		cfg.Ledger = watchedLedger(func(b chain.Block) {
+			pause(t, ctx)
+			require.LessOrEqual(t, int(st.n.Load()), int(b.Header.BlockNo())+2*bodiesAhead)
+		})
+		_, _, err := newChain(ctx, eraseConfig(cfg))
+		require.NoError(t, err)
+	})
+}
+
+func TestEveryReplayFromTheGenesisStartsWithTheInitialState(t *testing.T) {
+	cfg := compact(snapshotsAtEnd(stored(t, 2)))
+	cfg.Initial.n = 100
+	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) { require.Equal(t, 102, query(ctx, c.Selection).State.n) })
+	_, state, err := StoredState(t.Context(), cfg, 1)
+	require.NoError(t, err)
+	require.Equal(t, 101, state.n)
+	require.Equal(t, 103, stepped(t, cfg, run(genesis, 3, "rival")...).sel.State.(tallied).n)
+}
+
+func TestOpenRefusesABlockBeyondTheRecordedTip(t *testing.T) {
+	mem := stored(t, 2)
+	put(t, mem, disk.Chain{}.Key('b', 3), []byte("body"))
+	_, err := reopen(config(mem))
+	require.ErrorIs(t, err, disk.ErrCorrupt)
+}
+
+func TestLowerKFinalizesNothingBeforeTheFirstVote(t *testing.T) {
+	cfg := votedConfig()
+	cfg.Store, cfg.K = stored(t, 3), 2
+	_, err := reopen(cfg)
+	require.ErrorContains(t, err, "K is 2, but 3 stored blocks are not final")
 }

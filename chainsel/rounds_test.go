@@ -3,6 +3,7 @@ package chainsel
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -128,15 +129,15 @@ func TestBlockThatArrivesTwiceIsCheckedAndQueuedOnce(t *testing.T) {
 }
 
 func TestStopEndsTheValidationOfAFork(t *testing.T) {
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
+	ctx, stop := context.WithCancelCause(t.Context())
+	defer stop(nil)
 	cfg, blocks, count := config(store.NewMemory()), counted(3), 0
 	cfg.Ledger = watchedLedger(func(chain.Block) {
 		count++
-		stop()
+		stop(errDone)
 	})
 	s := stepped(t, cfg, blocks[1:]...)
-	require.ErrorIs(t, s.round(ctx, []*Added{newAdded(blocks[0], 0, stage{})}), context.Canceled)
+	require.ErrorIs(t, s.round(ctx, []*Added{newAdded(blocks[0], 0, stage{})}), errDone)
 	require.Equal(t, 1, count)
 }
 
@@ -238,4 +239,44 @@ func TestOrderDecidesUnlessCompareHeadersIsSet(t *testing.T) {
 		return f.Tip() == fragment.Tip() && s == state
 	}))
 	require.ErrorIs(t, c.CheckHeader(b.Header), errBad)
+}
+
+func TestQueueHoldsAQuarterOfTheVolatileBytes(t *testing.T) {
+	cfg, blocks := config(store.NewMemory()), counted(3)
+	cfg.VolatileBytesMax = 4 * (blockBytes(blocks[0]) + blockBytes(blocks[1]))
+	c := stepped(t, cfg).c
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	for i, want := range []error{nil, nil, context.Canceled} { // only a call that waits notices the stop
+		_, err := c.AddBlock(stopped, blocks[i])
+		require.ErrorIs(t, err, want)
+	}
+}
+
+func TestClosingDropsOnlyUndecidedBlocks(t *testing.T) {
+	ctx, blocks := t.Context(), counted(2)
+	s := stepped(t, config(store.NewMemory()), blocks[0])
+	queued, err := s.c.AddBlock(ctx, blocks[1])
+	require.NoError(t, err)
+	s.c.close(ctx, s.batch, nil)
+	require.Equal(t, Extended, s.batch[0].stage.Load(ctx).result.Verdict)
+	require.Equal(t, Result{Verdict: Dropped, Tip: tipOf(blocks[:1]), Err: ErrClosed}, queued.stage.Load(ctx).result)
+	require.False(t, has(ctx, s.c, blocks[1]))
+}
+
+func TestOnlyTheNewestSwitchesAndInvalidBlocksAreRemembered(t *testing.T) {
+	cfg := config(store.NewMemory())
+	cfg.LogMax, cfg.InvalidMax = 2, 3
+	s, bad := stepped(t, cfg), []chain.Block(nil)
+	for i := range 5 {
+		fork := run(genesis, i+1, strings.Repeat("fork", i))
+		inOneRound(t, s, fork...)
+		require.Len(t, query(t.Context(), s.c.Switches), min(i, 2))
+		bad = append(bad, after(tipOf(fork), "bad"))
+		inOneRound(t, s, bad[i])
+		for j, b := range bad {
+			_, remembered := s.c.invalid.Load(t.Context()).Get(b.Header.Hash())
+			require.Equal(t, j > i-3, remembered)
+		}
+	}
 }

@@ -37,10 +37,13 @@ func TestSnapshotsAreWrittenOnceAtIntervalsFromAJump(t *testing.T) {
 }
 
 func TestSnapshotReplacesThatOfARolledBackBlockAtItsHeight(t *testing.T) {
-	cfg, blocks := compact(config(stored(t, 2))), run(genesis, 2, "a")
-	saveAt(t, cfg, run(genesis, 2, "rolled back"))
-	saveAt(t, cfg, blocks)
-	require.Equal(t, tipOf(blocks), query(t.Context(), stepped(t, cfg).c.Snapshot))
+	cfg, rival := compact(snapshotsAtEnd(stored(t, 1))), afterBy(genesis, 2, "rival")
+	cfg.CompareHeaders = func(a, b *chain.Header) int { return int(a.Slot()) - int(b.Slot()) }
+	open(t, cfg, func(context.Context, *Chain[tallied]) {})
+	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
+		require.Equal(t, Switched, add(t, ctx, c, rival).Verdict)
+	})
+	require.Equal(t, rival.Header.Tip(), query(t.Context(), stepped(t, cfg).c.Snapshot))
 }
 
 func TestStateMayBeEncodedInNoBytes(t *testing.T) {
@@ -156,5 +159,38 @@ func dueIn(s *selector[any]) func(*stm.Tx) *snapshot[any] {
 	return func(tx *stm.Tx) *snapshot[any] {
 		due, _ := s.c.keeper.next.Find(tx, struct{}{})
 		return due
+	}
+}
+
+func TestSlowSaveIsFollowedByTheNewestStateAndReleasesOnlyFinalOnes(t *testing.T) {
+	cfg := savingEachBlock()
+	states := cfg.States.(shelf)
+	cfg.States = delayed{states, func(ctx context.Context) error { return env.Sleep(ctx, time.Second) }}
+	require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
+		for _, b := range counted(4) {
+			add(t, ctx, c, b)
+			pause(t, ctx)
+		}
+		require.NoError(t, env.Sleep(ctx, time.Minute))
+		require.Zero(t, databaseOf(c).keeper.floor.Load(ctx), "a rollback can still need the genesis")
+	}))
+	require.Equal(t, []int{4, 1}, snapshotsOf(t, cfg.Store.(*store.Memory)))
+}
+
+func TestChunksGoWithTheirSnapshot(t *testing.T) {
+	cfg, blocks := compact(config(stored(t, 3))), run(genesis, 3, "a")
+	for i := range blocks {
+		saveAt(t, cfg, blocks[:i+1])
+	}
+	_, err := cfg.Store.Get(cfg.disk().ChunkKey(1, 0))
+	require.ErrorIs(t, err, store.ErrNotFound)
+}
+
+func TestTwoBlocksMayFollowASnapshotThatIsDue(t *testing.T) {
+	cfg := savingEachBlock()
+	cfg.SnapshotEvery, cfg.RetainStates = 10, 1
+	c := stepped(t, cfg).c
+	for n, want := range map[chain.BlockNo]bool{11: false, 12: true} {
+		require.Equal(t, want, query(t.Context(), func(tx *stm.Tx) bool { return c.savingLags(tx, chain.Tip{BlockNo: n}) }))
 	}
 }

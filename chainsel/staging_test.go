@@ -103,6 +103,9 @@ func TestStagingHoldsAForkOfKBlocks(t *testing.T) {
 		require.NoError(t, cfg.complete())
 		require.Greater(t, cfg.VolatileMax, k)
 	}
+	cfg := config(store.NewMemory())
+	cfg.K, cfg.StagedBytesMax, cfg.VolatileBytesMax = 12_000, 1, 28<<20
+	require.NoError(t, cfg.complete(), "the default leaves room for the configured bytes")
 }
 
 type countingLedger struct{ applied *int }
@@ -119,7 +122,11 @@ func TestExecuteAppliesAForkOnce(t *testing.T) {
 	bad := after(tipOf(rival[:5]), "bad")
 	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
 		height := func(b chain.Block) int {
-			return query(ctx, func(tx *stm.Tx) int { s, _ := c.ForkState(tx, b.Header.Hash()); return s.n })
+			return query(ctx, func(tx *stm.Tx) int {
+				s, applied := c.ForkState(tx, b.Header.Hash())
+				require.Equal(t, s.n > 0, applied)
+				return s.n
+			})
 		}
 		add(t, ctx, c, slices.Concat(ours, rival[:5], []chain.Block{bad, rival[6]})...)
 		require.Zero(t, height(rival[4]))
