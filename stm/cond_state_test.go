@@ -1,6 +1,7 @@
 package stm
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,5 +84,75 @@ func TestOnlyTheSecondWaiterOfACondQueues(t *testing.T) {
 		set(t, p.free, 2)
 		require.True(t, first() && second())
 		p.requireIdle(t)
+	})
+}
+
+func TestCondNeedsAPredicate(t *testing.T) {
+	require.PanicsWithValue(t, "stm: NewCond needs a predicate, got nil", func() { NewCond(nil) })
+}
+
+// The write comes after the owner has found the predicate false, and before it has registered the watch.
+func TestCondWakesAWaiterAfterAWriteThatItsWatchCameTooLateFor(t *testing.T) {
+	v := NewVar(0)
+	c := NewCond(func(tx *Tx) bool {
+		holds := v.Get(tx) > 0
+		onItsOwn(func() { v.Store(bg, 1) })
+		return holds
+	})
+	m := &condWaiter{wait: newWait()}
+	c.enqueue(m, time.Time{})
+	require.True(t, m.wait.fired && m.owner)
+}
+
+func TestInstantOutsideThePredicateStillEndsAWaitInAQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, at := queuedPool(), time.Now().Add(time.Second)
+		ended := parkIn(bg, func(tx *Tx) error {
+			tx.WakeAt(at)
+			tx.Check(p.some.Holds(tx) || !tx.Now().Before(at))
+			return nil
+		})
+		require.NotNil(t, p.some.first)
+		pass(time.Second)
+		require.True(t, ended())
+		p.requireIdle(t)
+	})
+}
+
+func TestQueueOfACondOutlastsAWaiterThatLeaves(t *testing.T) {
+	for leaving := range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			p := queuedPool()
+			var cancels []func()
+			for range 3 {
+				ctx, cancel := context.WithCancel(t.Context())
+				cancels = append(cancels, cancel)
+				parkIn(ctx, p.take)
+			}
+			cancels[leaving]()
+			synctest.Wait()
+			require.EqualValues(t, 3, p.runs.Load(), "nobody else is woken")
+			set(t, p.free, 2)
+			synctest.Wait()
+			require.Zero(t, p.free.Load(bg))
+			p.requireIdle(t)
+		})
+	}
+}
+
+// In its first run the transaction finds the Cond false, and is lost. The second reads another Var in that place.
+func TestCondOfALostRunIsForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, other, runs := queuedPool(), NewVar(0), 0
+		ended := parkIn(t.Context(), func(tx *Tx) error {
+			runs++
+			if runs == 1 {
+				p.some.Holds(tx)
+				tx.doom(aborted)
+			}
+			return untilPositive(other)(tx)
+		})
+		set(t, other, 1)
+		require.True(t, ended())
 	})
 }

@@ -1,7 +1,9 @@
 package stm
 
 import (
+	"math"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,6 +34,20 @@ func TestIndexIsAtMostHalfFull(t *testing.T) {
 	}
 }
 
+// The slots of the first run carry the number that the count comes back to.
+func TestIndexIsEmptyWhenItsCountOfRunsWraps(t *testing.T) {
+	ws := make([]write, indexAbove+1)
+	for i := range ws {
+		ws[i].c = new(core)
+	}
+	var x index
+	x.add(ws)
+	x.run = math.MaxUint32
+	x.add(ws)
+	require.Len(t, slices.DeleteFunc(slices.Clone(x.slots), func(s uint64) bool { return s == 0 }), len(ws))
+	require.Equal(t, []int{3, -1, len(ws)}, []int{x.find(ws[3].c, ws), x.find(new(core), ws), x.used})
+}
+
 func TestWaitHasOneNodeForEachVar(t *testing.T) {
 	a, b := NewVar(0), NewVar(0)
 	tx, w := newTx(), newWait()
@@ -49,6 +65,16 @@ func TestSmallStructWithAPointerIsBoxed(t *testing.T) {
 	require.Equal(t, kindWord, kindOf(reflect.TypeFor[struct{ n [1]int }]()))
 	require.Equal(t, kindBox, kindOf(reflect.TypeFor[struct{ p *int }]()))
 	require.Equal(t, kindBox, kindOf(reflect.TypeFor[struct{ p [1]*int }]()))
+}
+
+func TestOnlyEightBytesFitInTheWordAndEveryPointerShapeInThePointer(t *testing.T) {
+	require.Equal(t, kindWord, kindOf(reflect.TypeFor[[8]byte]()))
+	require.Equal(t, kindBox, kindOf(reflect.TypeFor[[9]byte]()))
+	require.Equal(t, kindPtr, kindOf(reflect.TypeFor[chan int]()))
+}
+
+func TestLaterLabelReplacesAnEarlierOne(t *testing.T) {
+	require.Equal(t, "second", NewVar(0).Label("first").Label("second").c.name())
 }
 
 func TestFirstLabelCostsOneAllocation(t *testing.T) {

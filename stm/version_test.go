@@ -89,6 +89,39 @@ func TestSnapshotExcludesTheNextCommit(t *testing.T) {
 	}
 }
 
+func TestClockAdvancesOnlyToAVersionThatItHasNotReached(t *testing.T) {
+	now := clock.Load()
+	require.Equal(t, now, reach(clockVersion()))
+	require.Equal(t, now+ahead, reach(clockVersion()+tick))
+	require.Equal(t, now+ahead, clock.Load())
+}
+
+// The Var that is newer than the snapshot is replaced once more, just after its value was taken.
+func TestSnapshotDoesNotMovePastAValueThatWasReplaced(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		v, tx := NewVar(0), newTx()
+		tx.begin()
+		for range looseReads {
+			NewVar(0).Get(tx)
+		}
+		provoke(t, v)
+		taken, before := read{&v.c, v.c.lock.Load()}, tx.snap
+		if replaced {
+			provoke(t, v)
+		}
+		tx.newer(taken)
+		require.Equal(t, replaced, tx.snap == before)
+	}
+}
+
+func TestUnusualReadIsRepeatedIfTheLockWordHasChanged(t *testing.T) {
+	v, tx := NewVar(0), newTx()
+	tx.begin()
+	provoke(t, v)
+	_, _, taken := tx.readUnusual(&v.c, serialBit, 0)
+	require.False(t, taken)
+}
+
 func TestSnapshotSurvivesAnAlternativeThatRetries(t *testing.T) {
 	for name, retry := range map[string]func(*Tx) (int, error){
 		"Retry":    func(tx *Tx) (int, error) { return Retry[int](tx), nil },
@@ -209,6 +242,25 @@ func TestOwnWriteIsSeenAfterReadsOfOtherVars(t *testing.T) {
 		}
 		return nil
 	}))
+}
+
+// Get takes an old Var at once only while the run has written nothing.
+func TestOwnWriteIsSeenAfterWhateverRenewsTheSnapshot(t *testing.T) {
+	for name, renew := range map[string]func(tx *Tx){
+		"nothing":        func(*Tx) {},
+		"an alternative": func(tx *Tx) { OrElse(tx, Retry[int], NewVar(0).Get) },
+		"a newer Var":    func(tx *Tx) { varAt(clockVersion() + tick).Get(tx) },
+	} {
+		v, tx := NewVar(0), newTx()
+		tx.begin()
+		for range looseReads {
+			NewVar(0).Get(tx)
+		}
+		tx.bloom = ^uint64(0) // Set takes its slow path
+		v.Set(tx, 1)
+		renew(tx)
+		require.Equal(t, 1, v.Get(tx), name)
+	}
 }
 
 // A commit that fails leaves the version as it was, so a lock alone must not end a wait.

@@ -1,7 +1,9 @@
 package stm
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -98,6 +100,53 @@ func TestYieldInAStreakIsTimedFromAnEarlierOne(t *testing.T) {
 	p.some.yields = yieldPolicy{fast: yieldStreak, since: earlier}
 	require.True(t, yieldsFor(t, p))
 	require.Equal(t, earlier, p.some.yields.since)
+}
+
+func TestEveryYieldIsTimedAndRecorded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newTokenPool()
+		require.False(t, yieldsFor(t, p), "a new Cond warms up first")
+		p.some.yields = yieldPolicy{}
+		require.True(t, yieldsFor(t, p) && yieldsFor(t, p))
+		require.Equal(t, yieldPolicy{fast: 2, since: time.Now()}, p.some.yields)
+
+		p.some.yields = yieldPolicy{fast: yieldStreak, untimed: yieldsPerTiming - 1, since: time.Now()}
+		pass(2 * yieldSlow)
+		require.True(t, yieldsFor(t, p))
+		require.Equal(t, yieldPolicy{since: time.Now()}, p.some.yields, "a slow yield ends the streak")
+	})
+}
+
+// The first run finds the pool empty, and a write follows before the yield.
+func TestTransactionRunsAgainAfterAYieldUnlessItsContextHasEnded(t *testing.T) {
+	for _, want := range []error{nil, context.Canceled} {
+		p, runs := newTokenPool(), 0
+		p.some.yields = yieldPolicy{}
+		ctx := &endsAtSecondLook{Context: bg, err: want}
+		require.Equal(t, want, Do(ctx, func(tx *Tx) error {
+			runs++
+			if !p.some.Holds(tx) {
+				onItsOwn(func() { p.free.Store(bg, 1) })
+				tx.Retry()
+			}
+			return nil
+		}))
+		require.Equal(t, want == nil, runs == 2)
+	}
+}
+
+type endsAtSecondLook struct {
+	context.Context
+	err    error
+	looked bool
+}
+
+func (c *endsAtSecondLook) Err() error {
+	if !c.looked {
+		c.looked = true
+		return nil
+	}
+	return c.err
 }
 
 func TestYieldIsDueOnceItsWaitsAreSkipped(t *testing.T) {

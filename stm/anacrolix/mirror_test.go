@@ -6,7 +6,9 @@ import (
 	"io"
 	"math"
 	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	foreign "github.com/anacrolix/stm"
 	"github.com/stretchr/testify/require"
@@ -72,11 +74,78 @@ func TestFirstAndLastValuesArrive(t *testing.T) {
 	}
 }
 
+func TestMirrorCopiesOnlyInItsDirectionAndThenRests(t *testing.T) {
+	for d, want := range map[anacrolix.Direction][]int{
+		anacrolix.ToSynod:   {1, 0, 2, 2},
+		anacrolix.FromSynod: {1, 1, 1, 2},
+		anacrolix.BothWays:  {1, 1, 2, 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ours, theirs := stm.NewVar([]int{0}), foreign.NewVar([]int{0})
+			var got []int
+			var comparisons atomic.Int32
+			require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+				look := func() {
+					synctest.Wait()
+					got = slices.Concat(got, ours.Load(ctx), foreign.AtomicGet(theirs))
+				}
+				require.NoError(t, anacrolix.MirrorFunc(ctx, s, ours, theirs, d, func(a, b []int) bool {
+					if comparisons.Add(1) > 1000 {
+						panic("the mirror spins")
+					}
+					return slices.Equal(a, b)
+				}))
+				ours.Store(ctx, []int{1})
+				look()
+				foreign.AtomicSet(theirs, []int{2})
+				look()
+				return nil
+			}))
+			require.Equal(t, want, got, "direction %d", d)
+		})
+	}
+}
+
+// The mirror is held up in its first comparison, while both sides change.
+func TestBothWaysKeepsSynodsValueIfBothChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := stm.NewVar(0), foreign.NewVar(0)
+		changed := make(chan struct{})
+		require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+			require.NoError(t, anacrolix.MirrorFunc(ctx, s, ours, theirs, anacrolix.BothWays, func(a, b int) bool {
+				<-changed
+				return a == b
+			}))
+			synctest.Wait()
+			ours.Store(ctx, 1)
+			foreign.AtomicSet(theirs, 2)
+			close(changed)
+			return nil
+		}))
+		require.Equal(t, []int{1, 1}, []int{ours.Load(t.Context()), foreign.AtomicGet(theirs)})
+	})
+}
+
+// Go syntax decides only between values that differ from themselves.
+func TestMirrorCopiesAPointerToAnEqualValue(t *testing.T) {
+	first, second := &[1]int{}, &[1]int{}
+	ours, theirs := stm.NewVar(first), foreign.NewVar(first)
+	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		require.NoError(t, anacrolix.Mirror(ctx, s, ours, theirs, anacrolix.FromSynod))
+		return set(ctx, ours, second)
+	}))
+	require.Same(t, second, foreign.AtomicGet(theirs))
+}
+
 func TestErrors(t *testing.T) {
 	program := func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			ours, theirs := stm.NewVar(io.EOF), foreign.NewVar(io.EOF)
 			require.Error(t, anacrolix.Mirror(ctx, s, ours, theirs, 0))
+			require.Error(t, anacrolix.Mirror(ctx, s, ours, theirs, anacrolix.BothWays+1))
+			require.Error(t, anacrolix.Mirror(ctx, s, nil, theirs, anacrolix.FromSynod))
+			require.Error(t, anacrolix.Mirror(ctx, s, ours, nil, anacrolix.FromSynod))
+			require.Error(t, anacrolix.MirrorFunc(ctx, s, ours, theirs, anacrolix.FromSynod, nil))
 			if err := anacrolix.Mirror(ctx, s, ours, theirs, anacrolix.FromSynod); err != nil {
 				return err
 			}

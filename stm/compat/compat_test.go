@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -47,6 +48,38 @@ func TestContextsInBothWorlds(t *testing.T) {
 	}
 	require.NoError(t, program(t.Context()))
 	require.NoError(t, sim.Run(1, program).Err)
+}
+
+func TestCustomVarIgnoresOnlyAnEqualValueThatHasNotChanged(t *testing.T) {
+	for _, changed := range []bool{false, true} {
+		for _, next := range []int{1, 2} {
+			v := compat.NewCustomVar(1, func(int, int) bool { return changed })
+			step := new(stm.Model).Run("", func(tx *stm.Tx) error {
+				v.Set(compat.WrapTx(tx), next)
+				return nil
+			})
+			require.Equal(t, changed || next != 1, len(step.Writes) == 1, "changed: %v, next: %d", changed, next)
+		}
+	}
+}
+
+func TestContextDoneVarOfAnEndedContextAndAfterItsStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		stopped, stop := compat.ContextDoneVar(ctx)
+		stop()
+		cancel()
+		late, stop := compat.ContextDoneVar(ctx)
+		defer stop()
+		require.True(t, compat.AtomicGet(late))
+		synctest.Wait()
+		require.False(t, compat.AtomicGet(stopped))
+	})
+}
+
+func TestTxPrintsItsTypeAndAddress(t *testing.T) {
+	tx := new(compat.Tx)
+	require.Equal(t, fmt.Sprintf("*compat.Tx %p", tx), tx.String())
 }
 
 // One transaction can use Vars of both APIs.

@@ -89,3 +89,9 @@ func TestEqualWritesCauseNoConflict(t *testing.T) {
 		require.Equal(t, 1, runs)
 	}
 }
+
+func TestComposeRunsItsOperationsInOrder(t *testing.T) {
+	v := stm.NewVar(0)
+	stm.Atomically(stm.Compose(take(v, -5), take(v, 3)))
+	require.Equal(t, 2, stm.AtomicGet(v))
+}

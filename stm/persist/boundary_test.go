@@ -103,3 +103,48 @@ func TestSortedFindsAndYieldsEveryByteKey(t *testing.T) {
 	}
 	require.Equal(t, want, got)
 }
+
+// The Seq has a few values in a tree of three levels. What Drop and Cut have removed must not come back when it grows again.
+func TestSparseSeqForgetsWholeSubtrees(t *testing.T) {
+	const subtree, far = width * width, 3 * width * width * width
+	all := []uint64{0, subtree + 1, 4 * subtree, 31 * subtree, 33 * subtree, 65 * subtree, 65*subtree + width}
+	for count := 2; count <= len(all); count++ {
+		var s Seq[uint64]
+		for _, n := range all[:count] {
+			s = s.Set(n, n)
+		}
+		for n := uint64(subtree / 2); n < s.Hi(); n += subtree / 2 {
+			i, _ := slices.BinarySearch(all, n)
+			requireNumbers(t, append(slices.Clone(all[i:count]), far), s.Drop(n).Set(far, far), "Drop", n)
+			requireNumbers(t, append(slices.Clone(all[:i]), far), s.Cut(n).Set(far, far), "Cut", n)
+		}
+	}
+}
+
+func TestSeqRefusesANumberAtItsEndInAnEditToo(t *testing.T) {
+	e := denseSeq(3).Edit()
+	require.Panics(t, func() { e.Set(1<<63, 0) })
+	require.EqualValues(t, 3, e.Hi(), "the refusal has changed nothing")
+}
+
+func TestTrieStopsWhereItsLoopDoes(t *testing.T) {
+	const keys = 100
+	var trie Trie[int, int]
+	for i := range keys {
+		trie = trie.Set(i, i)
+	}
+	for last := 1; last <= keys; last++ {
+		seen := 0
+		trie.All()(func(int, int) bool {
+			seen++
+			return seen < last
+		})
+		require.Equal(t, last, seen)
+	}
+}
+
+func TestSortedHasNoOrderForOtherKeys(t *testing.T) {
+	require.Panics(t, func() { readyOrder[bool]() })
+	require.Panics(t, func() { readyOrder[complex64]() })
+	require.Panics(t, func() { readyOrder[[]int]() })
+}

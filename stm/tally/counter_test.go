@@ -212,3 +212,42 @@ func TestSimulated(t *testing.T) {
 	require.Greater(t, len(hashes), seeds*9/10)
 	require.Greater(t, caught, seeds/2, "the planted fault was not noticed")
 }
+
+func TestAddUsesOneOf64LabelledParts(t *testing.T) {
+	var model stm.Model
+	c := tally.New().Label("votes")
+	step := model.Run("", func(tx *stm.Tx) error {
+		c.Add(tx, c.Value(tx)+1)
+		return nil
+	})
+	require.Equal(t, []int{64, 1}, []int{len(step.Reads), len(step.Writes)})
+	for _, n := range step.Reads {
+		require.Equal(t, "votes", model.Name(n))
+	}
+}
+
+// Another transaction adds and commits during each run. Only one that shares the part makes the run repeat.
+func TestAddersInDifferentLanesDoNotConflict(t *testing.T) {
+	c, runs, shared := tally.New(), 0, 0
+	const rounds = 20
+	for range rounds {
+		first := true
+		require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
+			runs++
+			c.Add(tx, 1)
+			if lane := tally.Lane(tx); first {
+				first = false
+				_ = stm.Do(t.Context(), func(other *stm.Tx) error { //stmvet:ok a transaction that overlaps
+					if tally.Lane(other) == lane {
+						shared++ //stmvet:ok it runs once
+					}
+					c.Add(other, 1)
+					return nil
+				})
+			}
+			return nil
+		}))
+	}
+	require.Equal(t, rounds+shared, runs)
+	require.EqualValues(t, 2*rounds, value(t.Context(), c))
+}

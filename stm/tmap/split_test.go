@@ -21,3 +21,43 @@ func TestFullBucketSplitsIntoOneTableForEachSharedDigit(t *testing.T) {
 		}))
 	}
 }
+
+// The keys come in descending order, and differ only in a word after the first. That word has digits on both sides of a table.
+func TestKeysAreOrderedAndSplitByTheirLaterWords(t *testing.T) {
+	const keys = 3 * bucketMax
+	m := New[[24]byte, int]()
+	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
+		for i := keys - 1; i >= 0; i-- {
+			m.Set(tx, [24]byte{17: byte(i)}, i)
+		}
+		next := 0
+		for key, value := range m.All(tx) {
+			got, _ := m.Get(tx, key)
+			require.Equal(t, []int{next, next}, []int{value, got})
+			next++
+			if next == keys-1 {
+				break
+			}
+		}
+		require.Equal(t, keys-1, next)
+		return m.Check(tx)
+	}))
+}
+
+func TestBucketOfTwelveSplitsAndEveryVarHasTheLabel(t *testing.T) {
+	m := NewBy[int, int](func(i int) uint64 { return uint64(i) << (wordBits - rootBits - tableBits) }).Label("m")
+	var model stm.Model
+	step := model.Run("", func(tx *stm.Tx) error {
+		for i := range 13 {
+			require.Zero(t, m.Tables(tx))
+			m.Set(tx, i, i)
+		}
+		require.Equal(t, 1, m.Tables(tx))
+		return nil
+	})
+	labels := map[string]bool{}
+	for _, n := range step.Writes {
+		labels[model.Name(n)] = true
+	}
+	require.Equal(t, map[string]bool{"m": true, "m.Len": true}, labels)
+}

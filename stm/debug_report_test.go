@@ -1,0 +1,133 @@
+package stm
+
+import (
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestDebugSaysHowAndWhereTheRuleWasBroken(t *testing.T) {
+	// alternately runs a body whose two runs, the trial and the real one, differ.
+	alternately := func(first, second func(tx *Tx)) func() {
+		return func() {
+			_ = Do(bg, func(tx *Tx) error {
+				first, second = second, first
+				second(tx)
+				return nil
+			})
+		}
+	}
+	reads := func(v *Var[int]) func(*Tx) { return func(tx *Tx) { v.Get(tx) } }
+	committed := NewVar(0)
+	provoke(t, committed)
+	for says, program := range map[string]func(){
+		`it reads ["Var (unlabelled)"] and 0 new ones, then [] and 1 new ones`: alternately(reads(committed), reads(NewVar(0))),
+		`it reads [] and 0 new ones, then [] and 1 new ones`:                   alternately(func(*Tx) {}, reads(NewVar(0))),
+		`one run retries, another does not`:                                    alternately(func(*Tx) {}, (*Tx).Retry),
+		`has changed after it was got at stm/debug_report_test.go:`: func() {
+			v := NewVar([]int{1})
+			got, _ := Query(bg, v.Get)
+			got[0]++
+			_, _ = Query(bg, v.Get)
+		},
+		` and set at stm/debug_report_test.go:`: func() {
+			v := NewVar(make([]int, 0, 4))
+			_ = Do(bg, func(tx *Tx) error {
+				v.Set(tx, append(v.Get(tx), 1))
+				return errBoom
+			})
+		},
+		`on another goroutine, at stm/debug_report_test.go:`: func() {
+			var refusal any
+			_ = Do(bg, func(tx *Tx) error {
+				onItsOwn(func() { refusal = caught(func() { committed.Get(tx) }) })
+				panic(refusal)
+			})
+		},
+		`a transaction inside the body of another`: func() {
+			new(Model).Run("", func(*Tx) error { return Do(bg, add(committed, 1)) })
+		},
+		`on the same state it gives two steps`: func() {
+			a, b := NewVar(0), NewVar(0)
+			new(Model).Run("", func(tx *Tx) error {
+				a, b = b, a
+				a.Get(tx)
+				return nil
+			})
+		},
+	} {
+		require.Contains(t, complaint(t, program), says)
+	}
+}
+
+// Another transaction takes the value out of its Var and changes it, while a run still has it.
+func TestDebugDoesNotJudgeARunWhoseValueHasANewOwner(t *testing.T) {
+	v, runs := NewVar([]int{1}), 0
+	require.Empty(t, complaint(t, func() {
+		_, _ = Query(bg, func(tx *Tx) []int {
+			got := v.Get(tx)
+			runs++
+			if runs == 1 {
+				onItsOwn(func() {
+					v.Store(bg, nil)
+					got[0]++
+				})
+			}
+			return got
+		})
+	}))
+}
+
+func TestDebugLetsAValueChangeWhileItIsOutOfItsVar(t *testing.T) {
+	v, value := NewVar[*int](nil), new(1)
+	require.Empty(t, complaint(t, func() {
+		v.Store(bg, value)
+		v.Store(bg, nil)
+		*value = 2
+		v.Store(bg, value)
+		_, _ = Query(bg, v.Get)
+	}))
+}
+
+func TestDebugNamesTheCallerAndNotTheToolkit(t *testing.T) {
+	const module = "github.com/synodkit/synod/"
+	for _, c := range []struct {
+		function, file    string
+		engine, container bool
+	}{
+		{module + "stm.Do", "run.go", true, false},
+		{module + "stm/tmap.New", "map.go", false, true},
+		{module + "sync/queue.FIFO", "queue.go", false, true},
+		{module + "sync/queue.TestFIFO", "queue_test.go", false, false},
+		{"example.com/stm.Do", "main.go", false, false},
+	} {
+		frame := runtime.Frame{Function: c.function, File: c.file}
+		require.Equal(t, []bool{c.engine, c.container}, []bool{isEngine(frame), isContainer(frame)}, c.function)
+	}
+}
+
+func TestContentionNamesTheCallerOfEveryEntry(t *testing.T) {
+	for name, run := range entries {
+		record, v := RecordContention(1), NewVar(0)
+		run(bg, func(tx *Tx) error {
+			if v.Get(tx) == 0 {
+				provoke(t, v)
+			}
+			v.Set(tx, 1)
+			return nil
+		})
+		record.Stop()
+		require.Len(t, record.Conflicts(), 1, name)
+		require.Contains(t, record.Conflicts()[0].Transaction, " unwind_test.go:", name)
+	}
+}
+
+func TestContentionListsTheMostLostRunsFirstAndThenByName(t *testing.T) {
+	want := []Conflict{{"z", "z", 9}, {"a", "y", 2}, {"b", "a", 2}, {"b", "b", 2}, {"b", "c", 2}, {"a", "a", 1}}
+	record := &Contention{every: 1, rows: map[Conflict]int64{}}
+	for _, row := range want {
+		record.rows[Conflict{Var: row.Var, Transaction: row.Transaction}] = row.Lost
+	}
+	require.Equal(t, want, record.Conflicts())
+}

@@ -1,0 +1,61 @@
+package persist
+
+import (
+	"runtime"
+	"testing"
+	"weak"
+
+	"github.com/stretchr/testify/require"
+)
+
+// An edit copies a node once, and from then on changes its copy.
+func TestEditChangesItsOwnNodesInPlace(t *testing.T) {
+	var trie TrieEdit[int, int]
+	var sorted SortedEdit[int, int]
+	var seq SeqEdit[uint64]
+	for i := range 3 {
+		trie.Set(i, i)
+		sorted.Set(i, i)
+		seq.Append(0)
+	}
+	trie.Trie()
+	sorted.Sorted()
+	seq.Seq()
+	for name, change := range map[string]func(){
+		"Trie": func() {
+			trie.Delete(1)
+			trie.Set(1, 1)
+		},
+		"Sorted": func() {
+			sorted.Delete(1)
+			sorted.Set(1, 1)
+		},
+		"Seq": func() {
+			seq.Delete(1)
+			seq.Set(1, 1)
+		},
+	} {
+		change()
+		require.Zero(t, testing.AllocsPerRun(10, change), name)
+	}
+}
+
+// An edit leaves room in the nodes that it shows.
+func TestVersionsDoNotShareTheRoomOfTheirNodes(t *testing.T) {
+	roomy := append(make([]int, 0, 4), 1, 3)
+	require.Equal(t, []int{1, 2, 3}, inserted(false, roomy, 1, 2))
+	require.Equal(t, []int{1, 3}, roomy)
+}
+
+func TestDeletedValueIsNotKeptAlive(t *testing.T) {
+	value := new([64]byte)
+	gone := weak.Make(value)
+	seq := Seq[any]{}.Append(nil).Append(value).Delete(1)
+	var sorted SortedEdit[int, any]
+	sorted.Set(0, nil)
+	sorted.Set(1, value)
+	sorted.Delete(1)
+	runtime.GC()
+	require.Nil(t, gone.Value())
+	require.Equal(t, []int{1, 1}, []int{seq.Len(), sorted.Len()})
+}
