@@ -11,9 +11,10 @@ import (
 	"golang.org/x/tools/go/analysis/analysistest"
 )
 
-// The fixtures say in their want comments what must be reported, and so what must not.
+// The fixtures say in their want comments what must be reported, and so what must not. A file that gets
+// a fix has a golden one beside it.
 func TestFixtures(t *testing.T) {
-	analysistest.Run(t, analysistest.TestData(), New(), "rules/...", "kit/...")
+	analysistest.RunWithSuggestedFixes(t, analysistest.TestData(), New(), "rules/...", "kit/...")
 }
 
 // Each rule has a file of what it reports and, but for excuses, one of what comes close.

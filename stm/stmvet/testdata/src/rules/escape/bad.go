@@ -52,3 +52,24 @@ func closure(tx *stm.Tx, v *stm.Var[int]) func() int {
 }
 
 func use(tx *stm.Tx) {}
+
+type hook func() int
+
+func byOtherWays(tx *stm.Tx, v *stm.Var[int], w *struct{ f func() int }) hook {
+	var declared = func() int { return v.Get(tx) } // want `tx is used in a function that is stored`
+	w.f = declared
+	keep(func() int { return v.Get(tx) })        // want `tx is used in a function that is given to a function that keeps it`
+	holder().f = func() int { return v.Get(tx) } // want `tx is used in a function that is stored`
+	return hook(func() int { return v.Get(tx) }) // want `tx is used in a function that is returned`
+}
+
+func keep(f func() int) { hooks = append(hooks, f) }
+
+func holder() *struct{ f func() int } { return nil }
+
+// These only look like iterators.
+func noIterators(tx *stm.Tx) (func(func() bool) int, func(func() int), func(func())) {
+	return func(func() bool) int { use(tx); return 0 }, // want `tx is used in a function that is returned`
+		func(func() int) { use(tx) }, // want `tx is used in a function that is returned`
+		func(func()) { use(tx) } // want `tx is used in a function that is returned`
+}

@@ -34,3 +34,10 @@ func loud() {
 func unreached() {
 	fmt.Println("i") /* want `excuses nothing` */ //stmvet:ok no body comes here
 }
+
+func onLinesThatOpenAndClose(tx *stm.Tx) {
+	fmt.Println( //stmvet:ok the line begins a call
+		"j",
+	) /* want `excuses nothing` */ //stmvet:ok the line ends one
+	fmt.Println("k") // want `fmt.Println`
+}

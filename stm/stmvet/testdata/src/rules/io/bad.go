@@ -64,3 +64,5 @@ func more(tx *stm.Tx, fsys fs.FS, l net.Listener, c *tls.Conn) {
 	l.Accept()             // want `Listener.Accept`
 	c.Handshake()          // want `Conn.Handshake`
 }
+
+func givenAFile(tx *stm.Tx, f *os.File) { fmt.Fprint(f, "x") } // want `fmt.Fprint`

@@ -38,3 +38,11 @@ func outside(ctx context.Context, v *stm.Var[string]) {
 	s, _ := stm.Query(ctx, v.Get)
 	fmt.Println(s)
 }
+
+// File is not the one of package os, nor is Reader that of crypto/rand.
+type File struct {
+	io.Writer
+	Reader io.Reader
+}
+
+func namesakes(tx *stm.Tx, f *File) { fmt.Fprint(f, f.Reader) }

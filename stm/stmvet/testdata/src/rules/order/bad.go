@@ -54,3 +54,20 @@ func tell(tx *rule.Tx, peers map[int]bool) {
 		tx.Send(p)
 	}
 }
+
+func sortedTooEarly(groups map[int][]int, ids []int) {
+	slices.Sort(ids)
+	for id := range groups { // want `an append to ids`
+		ids = append(ids, id)
+	}
+	for id := range groups { // want `an append to groups\[0\]`
+		groups[0] = append(groups[0], id)
+	}
+	for id := range groups { // want `collect \(an append to collected\)`
+		collect(id)
+	}
+}
+
+var collected []int
+
+func collect(id int) { collected = append(collected, id) }

@@ -56,3 +56,24 @@ func byDone(all []*server) []*server {
 	slices.SortFunc(all, func(a, b *server) int { return cmp.Compare(len(a.done), len(b.done)) })
 	return all
 }
+
+// Tx is no transaction of stm.
+type Tx struct{}
+
+func unordered(servers map[int]*server, tx *Tx, all []int) (highest int) {
+	for id := range servers {
+		highest = max(highest, id)
+		count(tx, id)
+		all = append(all, id)
+	}
+	ascending(all)
+	return highest
+}
+
+func count(tx *Tx, n int) {
+	if n > 0 {
+		count(tx, n-1)
+	}
+}
+
+func ascending(ids []int) { sort.Ints(ids) }

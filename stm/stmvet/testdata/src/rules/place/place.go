@@ -102,3 +102,16 @@ var hooks []func()
 func _() { fmt.Println(); helped() }
 
 func init() { fmt.Println(); helped() }
+
+func calledAndStored(tx *stm.Tx) {
+	called := func() { fmt.Println() } // want `fmt.Println`
+	called()
+	hooks[0] = called
+	passed := func() { fmt.Println() } // want `fmt.Println`
+	each(passed)
+	hooks[0] = passed
+}
+
+func bodyOfALaterTransaction(tx *stm.Tx) func(*stm.Tx) {
+	return func(*stm.Tx) { fmt.Println() } // want `fmt.Println`
+}

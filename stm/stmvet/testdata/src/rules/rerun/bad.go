@@ -97,3 +97,20 @@ func keyOfATypeSwitch(ctx context.Context, v *stm.Var[any], m map[string]int) {
 		return nil
 	})
 }
+
+// Something else is started anew, or only a part is cut off.
+func badStart(ctx context.Context, v *stm.Var[int], m, other map[int]int, b, c *bytes.Buffer, xs []int, p *int) {
+	xs = nil
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {
+		clear(other)
+		c.Reset()
+		m[v.Get(tx)] = 1                 // want `m keeps the keys`
+		b.WriteByte(1)                   // want `Buffer.WriteByte changes b`
+		xs = xs[:1]                      // want `the new xs comes from the old one`
+		m[func() int { return 1 }()] = 1 // want `m keeps the keys`
+		declaredLater++                  // want `declaredLater\+\+ counts`
+		return nil
+	})
+}
+
+var declaredLater int

@@ -98,3 +98,28 @@ func keyOfATypeSwitchOnTheSameValue(ctx context.Context, key any, m map[string]i
 		return nil
 	})
 }
+
+func startedAnew(ctx context.Context, v *stm.Var[int], r *result, n *atomic.Int64, xs []int, m map[int]int) {
+	var key struct{ id int }
+	attempts, k, last := 0, 0, result{}
+	k = 1
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {
+		attempts++
+		*r = result{}
+		(r.count)++
+		n.Store(0)
+		n.Add(1)
+		xs = make([]int, cap(xs))
+		xs[1:][0]++
+		last.count = len(last.items) + last.items[0]
+		m[key.id+k] = v.Get(tx)
+		return nil
+	})
+	k = 2
+}
+
+// The component that is given may be the caller's own, and the receiver is a copy of a pointer.
+func (c *counts) given(tx *stm.Tx, other, next *counts) {
+	other.hits++
+	c = map[*counts]*counts{}[c]
+}
