@@ -58,11 +58,12 @@ func (c commitCase) check(t *testing.T) {
 		waiter = waiterOf(t, vars[0])
 	}
 	vars[0].c.lock.Or(flag)
+	valid := tx.valid()
 	committed := c.slowly && tx.commitSlowly(0) || !c.slowly && tx.commit()
 	vars[0].c.lock.And(^flag)
 
 	conflict := (c.other == "commits" || c.other == "locks") && slices.Contains(c.reads, 0)
-	require.Equal(t, !conflict, committed, what)
+	require.Equal(t, []bool{!conflict, !conflict}, []bool{valid, committed}, what)
 	if waiter != nil {
 		require.Equal(t, slices.Contains(c.writes, 0), waiter.fired, what)
 		waiter.unregister()
@@ -169,7 +170,14 @@ func TestCommitHoldsNoLockWhileItWaitsForTheSerialRun(t *testing.T) {
 		})
 	})
 	letOthersRun()
-	first.Set(holder, first.Get(holder)+1) // would spin for ever on a lock that the writer has kept
+	for looks := 0; first.c.lock.Load() >= lockBit; looks++ {
+		if looks == 2_000_000 {
+			holder.endSerial()
+			t.Fatal("the writer keeps its lock")
+		}
+		runtime.Gosched()
+	}
+	first.Set(holder, first.Get(holder)+1)
 	version, _ := next(0)
 	require.True(t, holder.commit())
 	writer.Wait()

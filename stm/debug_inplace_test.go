@@ -78,6 +78,18 @@ func TestWritesInPlaceAreFound(t *testing.T) {
 	}
 }
 
+func TestWriteThroughThePointerInAVarIsFound(t *testing.T) {
+	for _, err := range underEachCheck(t, func(ctx context.Context) error {
+		v := stm.NewVar(new(0)).Label("pointer")
+		return stm.Do(ctx, func(tx *stm.Tx) error {
+			*v.Get(tx) = 1 //stmvet:ok the subject of this test
+			return nil
+		})
+	}) {
+		require.ErrorContains(t, err, "a write in place has changed the value of Var pointer")
+	}
+}
+
 func TestCopiesAndHandlesRaiseNoAlarm(t *testing.T) {
 	type guarded struct {
 		mu   *sync.Mutex

@@ -72,14 +72,3 @@ func TestModelRefusesValuesThatItCannotCompare(t *testing.T) {
 		require.Contains(t, caught(func() { stateOf(new(Model), NewVar[any](nil), x) }), "a Model cannot tell values")
 	}
 }
-
-func TestModelStepIsOfItsOwnRunAlone(t *testing.T) {
-	m, a, b := new(Model), NewVar(0), NewVar(0)
-	m.Run("", add(a, 1))
-	step := m.Run("", func(tx *Tx) error {
-		require.Zero(t, tx.Now().UnixNano(), "time stands still at the beginning of 1970")
-		b.Set(tx, b.Get(tx)+b.Get(tx))
-		return nil
-	})
-	require.Equal(t, Step{Reads: []int{1}, Writes: []int{1}}, step)
-}

@@ -1,7 +1,6 @@
 package stm
 
 import (
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -48,7 +47,7 @@ func TestEveryPinnedRunKeepsItsMoment(t *testing.T) {
 				wanted[view.want[i]] = true
 			}
 			delete(wanted, latest[i])
-			require.Len(t, slices.Collect(maps.Keys(wanted)), versionsKept(vars[i]), "step %d: a prune leaves what is wanted", step)
+			require.Len(t, wanted, versionsKept(vars[i]), "step %d: a prune leaves what is wanted", step)
 		}
 		for _, view := range open {
 			view.tx.restart()

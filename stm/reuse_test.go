@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/seam"
 	"github.com/synodkit/synod/sim"
 )
 
@@ -87,6 +88,26 @@ func TestTxIsAtRestHoweverItsTransactionEnds(t *testing.T) {
 			return err
 		}
 	}
+	first := func(part, end func(*Tx)) func(*Tx) error { // later runs do nothing
+		runs := 0
+		return func(tx *Tx) error {
+			runs++
+			if runs == 1 {
+				part(tx)
+				end(tx)
+			}
+			return nil
+		}
+	}
+	simulated := func(err error) func(part func(*Tx)) {
+		return func(part func(*Tx)) {
+			sim.Run(1, func(ctx context.Context) error {
+				ctx, cancel := seam.WithCancel(ctx)
+				cancel(nil)
+				return Do(ctx, then(part, err))
+			})
+		}
+	}
 	for end, run := range map[string]func(part func(*Tx)){
 		"Do":           func(part func(*Tx)) { _ = Do(bg, then(part, nil)) },
 		"Query":        func(part func(*Tx)) { _, _ = Query(bg, then(part, nil)) },
@@ -100,23 +121,23 @@ func TestTxIsAtRestHoweverItsTransactionEnds(t *testing.T) {
 			})
 			w.Stop()
 		},
-		"lost runs": func(part func(*Tx)) {
-			runs := 0
+		"a lost run": func(part func(*Tx)) { _ = Do(bg, first(part, func(tx *Tx) { tx.doom(aborted) })) },
+		"a pinned run": func(part func(*Tx)) {
+			pinnedFirst := first(func(*Tx) {}, func(tx *Tx) { abortAs(tx, pinAfter) })
 			_ = Do(bg, func(tx *Tx) error {
-				runs++
-				if runs <= 1 {
-					part(tx)
-					abortAs(tx, pinAfter)
-				}
-				if tx.normal == pinned {
-					part(tx)
-				}
-				return nil
+				_ = pinnedFirst(tx)
+				return then(part, nil)(tx)
 			})
 		},
-		"a simulation": func(part func(*Tx)) {
-			sim.Run(1, func(ctx context.Context) error { return Do(ctx, then(part, nil)) })
+		"a wait": func(part func(*Tx)) {
+			_ = Do(bg, first(part, func(tx *Tx) {
+				tx.WakeAt(time.Unix(1, 0))
+				tx.Retry()
+			}))
 		},
+		"a simulated commit":       simulated(nil),
+		"a simulated error":        simulated(errBoom),
+		"a simulated cancellation": simulated(ErrRetry),
 	} {
 		for name, part := range leftovers(NewVar(new(int))) {
 			var used *Tx
@@ -126,6 +147,7 @@ func TestTxIsAtRestHoweverItsTransactionEnds(t *testing.T) {
 			})
 			if used.extra == nil { // debug mode recycles nothing
 				requireAtRest(t, used, name+", then "+end)
+				require.True(t, name != "a large commit" || cap(used.ws) <= keepMost, end)
 			}
 		}
 	}
@@ -177,4 +199,15 @@ func TestTransactionsThatRunAtOnceHaveDifferentLanes(t *testing.T) {
 	one.begin()
 	another.begin()
 	require.NotEqual(t, one.Lane(), another.Lane())
+}
+
+func TestModelStepIsOfItsOwnRunAlone(t *testing.T) {
+	m, a, b := new(Model), NewVar(0), NewVar(0)
+	m.Run("", add(a, 1))
+	step := m.Run("", func(tx *Tx) error {
+		require.Zero(t, tx.Now().UnixNano(), "time stands still at the beginning of 1970")
+		b.Set(tx, b.Get(tx)+b.Get(tx))
+		return nil
+	})
+	require.Equal(t, Step{Reads: []int{1}, Writes: []int{1}}, step)
 }

@@ -81,13 +81,15 @@ func TestEveryEntryGivesUpItsReservationsIfTheBodyNeverReturns(t *testing.T) {
 
 func TestPanicUndoesEveryKindOfBranchAndNoEarlierOne(t *testing.T) {
 	for name, branch := range branches {
-		v := NewVar(0)
+		v, boxed := NewVar(0), NewVar("")
 		require.NoError(t, Do(bg, func(tx *Tx) error {
+			boxed.Set(tx, "kept")
 			branch(tx, add(v, 1))
 			require.Zero(t, tx.nesting, "%s has ended", name)
 			require.Equal(t, "user", caught(func() {
 				branch(tx, func(tx *Tx) error {
 					v.Set(tx, 2)
+					boxed.Set(tx, "undone")
 					explode()
 					return nil
 				})
@@ -96,6 +98,7 @@ func TestPanicUndoesEveryKindOfBranchAndNoEarlierOne(t *testing.T) {
 			return nil
 		}))
 		require.Equal(t, 1, v.Load(bg), name)
+		require.Equal(t, "kept", boxed.Load(bg), name)
 	}
 }
 
@@ -153,12 +156,26 @@ func TestWaitNeedsNoVarIfAnInstantOrItsContextEndsIt(t *testing.T) {
 		at := time.Now().Add(time.Second)
 		require.NoError(t, Do(bg, func(tx *Tx) error {
 			tx.WakeAt(at)
+			tx.WakeAt(at.Add(time.Hour))
 			tx.Check(!tx.Now().Before(at))
 			return nil
 		}))
+		require.Equal(t, at, time.Now(), "the earliest instant counts")
 		ctx, cancel := context.WithTimeout(bg, time.Second)
 		defer cancel()
 		require.ErrorIs(t, Do(ctx, Retry[error]), context.DeadlineExceeded)
+	})
+}
+
+func TestWatchYieldsTheErrorThatEndsItsWaitOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(bg, time.Second)
+		defer cancel()
+		var errs []error
+		for _, err := range Watch(ctx, NewVar(0).Get) {
+			errs = append(errs, err)
+		}
+		require.Equal(t, []error{nil, context.DeadlineExceeded}, errs)
 	})
 }
 

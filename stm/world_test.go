@@ -20,13 +20,22 @@ func untilPositive(v *Var[int]) func(*Tx) error {
 	}
 }
 
-// simulate runs a scenario that must succeed.
+// simulate runs a scenario that must succeed, under several schedules.
 func simulate(t *testing.T, scenario func(ctx context.Context), options ...sim.Option) {
 	t.Helper()
-	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
-		scenario(ctx)
-		return nil
-	}, options...).Err)
+	for seed := range uint64(16) {
+		require.NoError(t, sim.Run(seed, func(ctx context.Context) error {
+			scenario(ctx)
+			return nil
+		}, options...).Err, "seed %d", seed)
+	}
+}
+
+// settle returns when all other tasks wait, since virtual time passes only then.
+func settle(ctx context.Context) {
+	second, cancel := seam.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_ = Do(second, Retry[error])
 }
 
 func TestSimulationRecordsWhatEachStepUsedAndWhereItsVarsCameFrom(t *testing.T) {
@@ -77,6 +86,18 @@ func TestSimulatedTransactionHasVirtualTimeAndRunsItsHooks(t *testing.T) {
 			return nil
 		}))
 		require.Equal(t, at, committed)
+	})
+}
+
+func TestSimulatedWaitIsListedUnderItsContextWhileItLasts(t *testing.T) {
+	simulate(t, func(ctx context.Context) {
+		v, listing := NewVar(0), &underWaits{Context: ctx}
+		join := seam.From(ctx).Spawn("waiter", func() { _ = Do(listing, untilPositive(v)) })
+		settle(ctx)
+		require.NotNil(t, parkedUnder(listing))
+		v.Store(ctx, 1)
+		join()
+		require.Nil(t, parkedUnder(listing))
 	})
 }
 
@@ -202,23 +223,18 @@ func TestCondQueuesInASimulationButNotInAnExploration(t *testing.T) {
 				return p.free.Get(tx) > 0
 			})
 			impatient, giveUp := seam.WithCancel(ctx)
-			settle := func() { // virtual time passes only when all tasks wait
-				second, cancel := seam.WithTimeout(ctx, time.Second)
-				defer cancel()
-				_ = Do(second, Retry[error])
-			}
 			var joins []func()
 			for i, ctx := range []context.Context{ctx, impatient, ctx, ctx, ctx} {
 				joins = append(joins, seam.From(ctx).Spawn(fmt.Sprint(i), func() { _ = Do(ctx, p.take) }))
-				settle()
+				settle(ctx)
 			}
 			giveUp(nil)
 			p.free.Store(ctx, 1)
-			settle()
+			settle(ctx)
 			require.Zero(t, p.free.Load(ctx))
 			p.runs.Store(0)
 			p.free.Store(ctx, 1)
-			settle()
+			settle(ctx)
 			require.LessOrEqual(t, p.runs.Load(), int64(wantRuns+1), "the one that watches for itself may run too")
 			require.GreaterOrEqual(t, p.runs.Load(), int64(wantRuns))
 			p.free.Store(ctx, 2)

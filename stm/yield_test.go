@@ -107,7 +107,8 @@ func TestEveryYieldIsTimedAndRecorded(t *testing.T) {
 		p := newTokenPool()
 		require.False(t, yieldsFor(t, p), "a new Cond warms up first")
 		p.some.yields = yieldPolicy{}
-		require.True(t, yieldsFor(t, p) && yieldsFor(t, p))
+		require.True(t, yieldsFor(t, p))
+		require.True(t, yieldsFor(t, p))
 		require.Equal(t, yieldPolicy{fast: 2, since: time.Now()}, p.some.yields)
 
 		p.some.yields = yieldPolicy{fast: yieldStreak, untimed: yieldsPerTiming - 1, since: time.Now()}

@@ -1,6 +1,8 @@
 package persist
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"maps"
 	"slices"
 	"testing"
@@ -107,7 +109,7 @@ func TestSortedFindsAndYieldsEveryByteKey(t *testing.T) {
 // The Seq has a few values in a tree of three levels. What Drop and Cut have removed must not come back when it grows again.
 func TestSparseSeqForgetsWholeSubtrees(t *testing.T) {
 	const subtree, far = width * width, 3 * width * width * width
-	all := []uint64{0, subtree + 1, 4 * subtree, 31 * subtree, 33 * subtree, 65 * subtree, 65*subtree + width}
+	all := []uint64{0, subtree + 1, 4 * subtree, 31 * subtree, 31*subtree + width, 33 * subtree, 65 * subtree, 65*subtree + width}
 	for count := 2; count <= len(all); count++ {
 		var s Seq[uint64]
 		for _, n := range all[:count] {
@@ -141,6 +143,28 @@ func TestTrieStopsWhereItsLoopDoes(t *testing.T) {
 		})
 		require.Equal(t, last, seen)
 	}
+}
+
+func TestKeysOfOneHashComeInTheOrderOfTheirArrival(t *testing.T) {
+	trie := NewTrie[int, int](func(int) uint64 { return 7 }).Set(2, 0).Set(3, 0).Set(1, 0)
+	var keys []int
+	for key := range trie.All() {
+		keys = append(keys, key)
+	}
+	require.Equal(t, []int{2, 3, 1}, keys)
+}
+
+func TestLaterWordsOfAStringAreItsWholeDigest(t *testing.T) {
+	var words []byte
+	for i := 1; i <= 4; i++ {
+		words = binary.BigEndian.AppendUint64(words, ReadyHash[string]().Word("x", i))
+	}
+	require.Equal(t, sha256.Sum256([]byte("x")), [sha256.Size]byte(words))
+}
+
+func TestSetOfASortedReplacesAKeyThatComparesEqual(t *testing.T) {
+	byTens := NewSorted[int, int](func(a, b int) int { return a/10 - b/10 })
+	require.Equal(t, map[int]int{12: 2}, maps.Collect(byTens.Set(11, 1).Set(12, 2).All()))
 }
 
 func TestSortedHasNoOrderForOtherKeys(t *testing.T) {

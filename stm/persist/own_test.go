@@ -21,23 +21,32 @@ func TestEditChangesItsOwnNodesInPlace(t *testing.T) {
 	trie.Trie()
 	sorted.Sorted()
 	seq.Seq()
-	for name, change := range map[string]func(){
-		"Trie": func() {
+	for name, change := range map[string]func() (place any){
+		"Trie": func() any {
 			trie.Delete(1)
 			trie.Set(1, 1)
+			return &trie.trie.root.leaves[0]
 		},
-		"Sorted": func() {
+		"Sorted": func() any {
 			sorted.Delete(1)
 			sorted.Set(1, 1)
+			return &sorted.sorted.root.entries[0]
 		},
-		"Seq": func() {
+		"Seq": func() any {
 			seq.Delete(1)
 			seq.Set(1, 1)
+			return seq.seq.tail
 		},
 	} {
-		change()
-		require.Zero(t, testing.AllocsPerRun(10, change), name)
+		require.Same(t, change(), change(), name)
 	}
+}
+
+func TestSeqEditShowsItsBoundsAndItsLength(t *testing.T) {
+	e := denseSeq(9).Edit()
+	e.Drop(2)
+	e.Delete(4)
+	require.Equal(t, []uint64{2, 9, 6}, []uint64{e.Lo(), e.Hi(), uint64(e.Len())})
 }
 
 // An edit leaves room in the nodes that it shows.

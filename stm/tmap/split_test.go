@@ -61,3 +61,17 @@ func TestBucketOfTwelveSplitsAndEveryVarHasTheLabel(t *testing.T) {
 	}
 	require.Equal(t, map[string]bool{"m": true, "m.Len": true}, labels)
 }
+
+// The last key has a bucket of its own, beside the table of all others.
+func TestTableStaysWhileATableBelowItHasEntries(t *testing.T) {
+	m := NewBy[int, int](func(i int) uint64 { return uint64(i) << (wordBits - rootBits - 2*tableBits) })
+	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
+		const last = 1 << tableBits
+		for i := range last + 1 {
+			m.Set(tx, i, i)
+		}
+		m.Delete(tx, last)
+		require.Equal(t, 2, m.Tables(tx))
+		return m.Check(tx)
+	}))
+}
