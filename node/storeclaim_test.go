@@ -92,6 +92,38 @@ func TestRenewedStoreNeedsAHigherGeneration(t *testing.T) {
 	})
 }
 
+func TestOlderStoreOfAGenerationReplacesANewerOne(t *testing.T) {
+	runRig(t, func(r *rig) {
+		original := r.newClaim(1)
+		mistaken := r.newClaim(1)
+		claims := r.open().members.claims
+		r.NoError(claims.remember(r.ctx, "1", mistaken))
+		r.NoError(claims.remember(r.ctx, "1", original))
+		r.ErrorIs(claims.remember(r.ctx, "1", mistaken), ErrStoreLost)
+	})
+}
+
+func TestOwnClaimOutlastsARestartAndIsNeverAPeersRecord(t *testing.T) {
+	runRig(t, func(r *rig) {
+		st := store.NewMemory()
+		restart := func() *storeClaims {
+			claims, err := openStoreClaims(st, r.genesis.Hash())
+			r.NoError(err)
+			return claims
+		}
+		original := r.newClaim(5)
+		r.NoError(restart().remember(r.ctx, rigKey(5).Public().String(), original))
+
+		r.sleep(time.Second)
+		first, err := restart().claimOwn(r.ctx, rigKey(5))
+		r.NoError(err)
+		r.True(original.excludes(first), "the validator runs on a copy of a peer's store")
+		second, err := restart().claimOwn(r.ctx, rigKey(5))
+		r.NoError(err)
+		r.Equal(first, second)
+	})
+}
+
 type failingSigner struct{ err error }
 
 func (s failingSigner) Sign(context.Context, sign.Domain, []byte) (sign.Signature, error) {

@@ -153,6 +153,72 @@ func TestReaderIsIdleFromItsLastReadToWithinASecond(t *testing.T) {
 	})
 }
 
+func TestEachClassOfReadersHasItsOwnPlaces(t *testing.T) {
+	runRig(t, func(r *rig) {
+		var places readerPlaces
+		yes := func(context.Context) bool { return true }
+		for _, class := range []struct {
+			conn  p2p.Conn
+			limit int
+		}{
+			{p2p.Conn{Peer: "public"}, readersMax},
+			{p2p.Conn{Peer: "light", Essential: yes, Light: yes}, lightReadersMax},
+			{p2p.Conn{Peer: "trusted", Essential: yes}, readersMax},
+		} {
+			for range class.limit {
+				_, err := places.take(r.ctx, class.conn)
+				r.NoError(err, class.conn.Peer)
+			}
+			_, err := places.take(r.ctx, class.conn)
+			r.ErrorIs(err, chainsel.ErrLimit, class.conn.Peer)
+		}
+	})
+}
+
+// resetRecorder is a stream that only notes whether it has been reset.
+type resetRecorder struct {
+	p2p.Stream
+	reset bool
+}
+
+func (s *resetRecorder) Reset(p2p.Code) { s.reset = true }
+
+func TestOnlyTheLongestIdleReaderLosesItsPlace(t *testing.T) {
+	runRig(t, func(r *rig) {
+		var places readerPlaces
+		var streams [readersMax]resetRecorder
+		now := env.Now(r.ctx)
+		stillOpening := time.Time{}
+		for i, lastRead := range []time.Time{stillOpening, now.Add(-readerIdle), now.Add(-3 * readerIdle), now.Add(-2 * readerIdle)} {
+			place, err := places.take(r.ctx, p2p.Conn{Stream: &streams[i]})
+			r.NoError(err)
+			place.lastRead.Store(r.ctx, lastRead)
+		}
+		for _, evicted := range []int{2, 3} {
+			r.False(streams[evicted].reset)
+			_, err := places.take(r.ctx, p2p.Conn{Stream: new(resetRecorder)})
+			r.NoError(err)
+			r.True(streams[evicted].reset)
+		}
+		_, err := places.take(r.ctx, p2p.Conn{})
+		r.ErrorIs(err, chainsel.ErrLimit)
+	})
+}
+
+func TestSnapshotThatIsNotEncodedKeepsNoPlace(t *testing.T) {
+	runRig(t, func(r *rig) {
+		var places readerPlaces
+		for _, failure := range []error{nil, chainsel.ErrNotFound} {
+			for range readersMax + 1 {
+				_, err := places.open(r.ctx, r.scope, p2p.Conn{Peer: "peer"}, func() (chain.Snapshot, error) {
+					return chain.Snapshot{State: bytes.NewReader(nil)}, failure
+				})
+				r.ErrorIs(err, failure)
+			}
+		}
+	})
+}
+
 func TestFewExportsAreHeldForAMinute(t *testing.T) {
 	runRig(t, func(r *rig) {
 		var held heldStates

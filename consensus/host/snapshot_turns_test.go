@@ -150,6 +150,63 @@ func TestLightMembersOfferASnapshotUnderCrashFaults(t *testing.T) {
 	require.True(t, found)
 }
 
+// surveyingExchange trusts the members "a", "b" and "c", and believes any two of them.
+func surveyingExchange(t *testing.T) *snapshotExchange {
+	members, err := consensus.NewSet(consensus.Member{ID: "a", Weight: 1}, consensus.Member{ID: "b", Weight: 1}, consensus.Member{ID: "c", Weight: 1})
+	require.NoError(t, err)
+	return &snapshotExchange{
+		family: &family{traits: Traits{Witness: func(consensus.Weight) consensus.Weight { return 2 }}},
+		config: &Config{SnapshotTrust: func(*stm.Tx) *consensus.Set { return members }},
+		offers: unsignedOffers("self"), waiting: stm.NewVar(""),
+	}
+}
+
+func TestSurveyEndsIfTheFirstMemberOffersNothing(t *testing.T) {
+	asked := 0
+	ask := func(context.Context, consensus.ID, []byte) ([]byte, error) {
+		asked++
+		return nil, nil
+	}
+	_, found := surveyingExchange(t).survey(t.Context(), memoryKeeper(t), ask, 0)
+	require.False(t, found)
+	require.Equal(t, 1, asked)
+}
+
+func TestSurveyFindsOnlySnapshotsAboveTheHeight(t *testing.T) {
+	ask := func(ctx context.Context, from consensus.ID, _ []byte) ([]byte, error) {
+		return unsignedOffers(from).Sign(ctx, []snapshot.Name{{Index: 7}})
+	}
+	for height, want := range map[uint64]bool{6: true, 7: false} {
+		_, found := surveyingExchange(t).survey(t.Context(), memoryKeeper(t), ask, height)
+		require.Equal(t, want, found, "at height %d", height)
+	}
+}
+
+func TestSurveyPrefersABegunTransferOnlyWhileItAdvances(t *testing.T) {
+	ctx, exchange, source, own := t.Context(), surveyingExchange(t), memoryKeeper(t), memoryKeeper(t)
+	stored, err := source.Copy(ctx, 7, nil, make(SnapshotBytes, 1<<20))
+	require.NoError(t, err)
+	begun, newer := snapshot.Name{Index: 7, ID: stored.ID()}, snapshot.Name{Index: 9}
+	offers := map[consensus.ID]snapshot.Name{"a": begun, "b": newer, "c": newer}
+	answersLeft := 2 // the manifest and the first chunk
+	ask := func(ctx context.Context, from consensus.ID, request []byte) ([]byte, error) {
+		if request[0] == askOffer {
+			return unsignedOffers(from).Sign(ctx, []snapshot.Name{offers[from]})
+		}
+		if answersLeft == 0 {
+			return nil, io.EOF
+		}
+		answersLeft--
+		return source.Serve(ctx, request[1:], 0)
+	}
+	for _, want := range []snapshot.Name{begun, newer} {
+		_, err := exchange.fetchFromAny(ctx, own, ask, vouch.Entry{Name: begun, Sources: []consensus.ID{"a"}})
+		require.ErrorIs(t, err, io.EOF)
+		next, _ := exchange.survey(ctx, own, ask, 0)
+		require.Equal(t, want, next.Name)
+	}
+}
+
 func unsignedOffers(self consensus.ID) *vouch.Topic {
 	return vouch.NewTopic(vouch.Config{
 		NamesMax: 1, Self: self,
