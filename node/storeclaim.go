@@ -35,8 +35,7 @@ func RenewStore(ctx context.Context, st store.Store, generation uint64) error {
 	return writeClaim(ctx, st, new(store.Batch), renewalKey, storeClaim{Generation: generation})
 }
 
-// storeClaim is a member's signed statement of the store that holds its votes. An empty store
-// cannot tell a first start from lost data, but peers that remember the claim can.
+// storeClaim is a member's signed statement of the store that holds its votes. See storeClaims.
 type storeClaim struct {
 	_          struct{} `cbor:",toarray"`
 	Generation uint64   // see RenewStore
@@ -60,8 +59,7 @@ func (c storeClaim) content() []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(c.Created))
 }
 
-// supersedes reports whether c replaces other. Within a generation the older store is the true one,
-// so that a member can return to it after a mistaken start on an empty directory.
+// supersedes reports whether c replaces other.
 func (c storeClaim) supersedes(other storeClaim) bool {
 	return c.Generation > other.Generation || c.Generation == other.Generation && c.Created < other.Created
 }
@@ -71,7 +69,44 @@ func (c storeClaim) excludes(next storeClaim) bool {
 	return !c.isZero() && !next.isZero() && c.ID != next.ID && !next.supersedes(c)
 }
 
-// storeClaims holds this node's claim and one for each member that it has met.
+// storeClaims holds this node's claim and one for each member that it has met. A validator that
+// loses its store forgets its votes, and could sign conflicting ones. An empty store cannot tell a
+// first start from lost data, but peers that remember the earlier store can.
+//
+//  1. At its first start on a store, a validator signs a random ID for it (claimOwn).
+//  2. After the handshake, each peer sends its own claim, and the one that it remembers of the
+//     other (see memberAnswer and validatorAnswer).
+//  3. A node ignores a peer if the claim that it remembers excludes the peer's. It stops with
+//     ErrStoreLost if the claim that the peer remembers excludes its own.
+//
+// Only the validator's key can make its claims, so no peer can invent one to stop it. All nodes
+// order claims by supersedes, so they come to agree on the true store. RenewStore replaces a store
+// on purpose, by a higher generation. Within a generation the older store wins, so that a member
+// can return to it after a mistaken start on an empty directory.
+//
+// The check needs a peer that has met the earlier store. It misses an old copy of the true store,
+// which has the same ID. Age is by the validator's own clock, so it also misses a new store if that
+// clock was set back to before the first.
+//
+// Invariants:
+//
+//   - A claim counts only with its member's signature: verify
+//     (TestPeerMustProveItsKeyAndItsClaims).
+//   - Claims survive a power loss: writeClaim waits for a durable write
+//     (TestAcknowledgedRecordsSurviveAPowerLoss).
+//   - A store keeps its claim, and a copy of a peer's store does not pass for the original:
+//     claimOwn reuses only a claim under ownPrefix
+//     (TestOwnClaimOutlastsARestartAndIsNeverAPeersRecord).
+//   - A member with another store is ignored, and stops: excludes, in remember and members.admit
+//     (TestValidatorWithAnotherStoreIsIgnoredAndStops).
+//   - A higher generation wins, and then the older store: supersedes
+//     (TestRenewedStoreNeedsAHigherGeneration, TestOlderStoreOfAGenerationReplacesANewerOne).
+//   - A trial restore from a backup, which begins a later era with the same keys, stops no
+//     validator that has finalized a block beyond the backup: isForeign
+//     (TestClaimOfATrialStopsNoValidatorBeyondItsCheckpoint).
+//   - A store that could follow the chain into that era still stops: the check of the height in
+//     isForeign (TestClaimOfARestoreStopsTheStoresThatCanFollowIt). So does one that enters the era
+//     after all: members.watchCopy (TestStoreThatHasIgnoredAClaimStopsOnEnteringItsEra).
 type storeClaims struct {
 	domain sign.Domain
 	store  store.Store
@@ -128,8 +163,7 @@ func (s *storeClaims) verify(key sign.PublicKey, c storeClaim) error {
 	return s.domain.Verify(key, c.content(), c.Signature)
 }
 
-// claimOwn returns this node's claim, which is durable by then. It is kept apart from those of
-// peers, so that a copy of a peer's store does not pass for the original.
+// claimOwn returns this node's claim, which is durable by then.
 func (s *storeClaims) claimOwn(ctx context.Context, key sign.PrivateKey) (_ storeClaim, err error) {
 	public := key.Public()
 	at := fmt.Sprintf("%s%x", ownPrefix, public[:])

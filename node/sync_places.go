@@ -32,6 +32,39 @@ const (
 )
 
 // readerPlaces bounds the sessions, of both snapshot protocols, for which a state is being encoded.
+// With Config.States a snapshot is not stored as bytes, so each reader costs an encoder, and any
+// peer may ask for one. A plain limit would not do. Readers could occupy it without reading. They
+// could also ask only for the last part, so that the node encodes a whole state at almost no cost
+// to them.
+//
+//  1. open takes a place before it opens the snapshot. Each trust.Class of peers has its own
+//     places. If all are taken, the newcomer evicts the reader that has been idle for longest, or
+//     gets chainsel.ErrLimit.
+//  2. A placedState notes the time of reads, and counts the bytes that it encodes and skips.
+//  3. At the end of the session, detach stops the encoder and leaves the place. If nearly all bytes
+//     were skipped, the place rests: it stays taken for restPerSkip times as long as the skips
+//     took, and at least for readerRest. The peer gets no other place for readerRest.
+//
+// take counts, evicts and inserts in one transaction, so concurrent sessions cannot exceed a limit.
+// It also removes the places whose rest is over, so no task has to. The long rest belongs to the
+// place, so a peer cannot escape it with a new identity. A correct peer skips only the parts that
+// its other sources send, and skippedPerSent leaves room for those.
+//
+// Invariants:
+//
+//   - No class exceeds its limit or takes another's places: take counts only equals
+//     (TestEachClassOfReadersHasItsOwnPlaces).
+//   - Only a reader that has been idle for over readerIdle is evicted, and its stream is reset. A
+//     state that is still being opened does not count as idle: take and longestIdle
+//     (TestOnlyTheLongestIdleReaderLosesItsPlace).
+//   - A reader that makes progress is not idle: Read calls touch
+//     (TestReaderIsIdleFromItsLastReadToWithinASecond).
+//   - Skipping most of a state costs a rest: the ratio in detach, and peerRests in take
+//     (TestReaderThatSkipsMostOfAStateRests).
+//   - A resting place counts as taken: take removes it only after placeRest.place
+//     (TestReaderNeedsAFreePlaceAndNoRest).
+//   - A snapshot that fails to open, or needs no encoder, keeps no place: open leaves it at once
+//     (TestSnapshotThatIsNotEncodedKeepsNoPlace).
 type readerPlaces struct{ taken stm.Var[[]*readerPlace] }
 
 type readerPlace struct {

@@ -76,7 +76,7 @@ func (s *snapshotExchange) fetchIfPruned(ctx context.Context, k *snapshot.Keeper
 		return setVar(ctx, s.waiting, fmt.Sprintf("the snapshot of height %d (%v)", found.Index, err))
 	}
 	err = stm.Do(ctx, func(tx *stm.Tx) error {
-		if s.keeper.Get(tx) == k { // a later Run does not know this snapshot
+		if s.keeper.Get(tx) == k {
 			s.fetched.Set(tx, fetched)
 		}
 		return nil
@@ -109,20 +109,55 @@ func (s *snapshotExchange) explainStranded(tx *stm.Tx, height uint64) {
 	s.waiting.Set(tx, reason)
 }
 
-// survey collects offers until enough members vouch for one snapshot above a height. A snapshot
-// whose transfer has begun was vouched for then, and is preferred, unless only a few slow members still have it.
+// survey returns a snapshot above a height that is safe to fetch, with its sources, or false. A
+// replica cannot check a state by itself, so it counts the members that vouch for one. It must do
+// so cheaply, because it surveys whenever its height stands still, which is normal on an idle
+// chain.
+//
+//  1. It asks a random heavy member (see lightMembers), which signs an offer of its newest
+//     snapshots only if it has pruned the next decision. Without an offer the survey ends, and the
+//     next one draws again.
+//  2. It asks the others for offers, whatever they have pruned, and adds up the weight for each
+//     name.
+//  3. It chooses the snapshot whose transfer has begun, if a member still offers that. Otherwise it
+//     chooses the newest with the weight of Traits.Witness.
+//
+// That weight includes a correct member, who signs only names of its own snapshots. A begun
+// transfer had the weight when it began, so one source is enough to finish it. Without that
+// preference, a slow link would start again with each new snapshot and never finish. But the last
+// source may be faulty, so the preference has two exceptions, which fetchFromAny records.
+//
+// Invariants:
+//
+//   - A new transfer has enough weight: vouched
+//     (TestLightMembersAreAskedForASnapshotOnlyIfTheirWeightIsNeeded).
+//   - Only signed offers count, and each member once: Topic.Verify and Tally.Add
+//     (TestEachMemberCountsOnceForAName).
+//   - The snapshot is above the height: the bound given to Tally.Add
+//     (TestSurveyFindsOnlySnapshotsAboveTheHeight).
+//   - If nothing is pruned, a survey costs one request: the break at weight 0
+//     (TestSurveyEndsIfTheFirstMemberOffersNothing).
+//   - Light members, whose seats may be cheap, cannot add a timeout each: they are asked only while
+//     weight is missing, and withOneLight keeps one as a source
+//     (TestLightMembersAreAskedForASnapshotOnlyIfTheirWeightIsNeeded).
+//   - Under crash faults no member counts as light, since all other heavy ones may be down: the
+//     check of Traits.Byzantine (TestLightMembersOfferASnapshotUnderCrashFaults).
+//   - A begun transfer is preferred only while it advances: the comparisons with begun and failed
+//     (TestSurveyPrefersABegunTransferOnlyWhileItAdvances).
+//   - After a round of slow turns, a begun transfer needs the full weight again, but only for
+//     snapshotSearch: searching (TestSlowSourceCannotHoldASnapshotThatOthersHaveReplaced).
 func (s *snapshotExchange) survey(ctx context.Context, k *snapshot.Keeper, ask AskSnapshot, height uint64) (vouch.Entry, bool) {
 	members := s.trusted(ctx)
 	enough := s.family.traits.Witness(members.Total())
 	var offered vouch.Tally
 	var pruned uint64 // 1 once a member has said so
 	var light map[consensus.ID]bool
-	if s.family.traits.Byzantine { // otherwise any member's offer is enough, and all other heavy ones may be down
+	if s.family.traits.Byzantine {
 		light = lightMembers(members)
 	}
 	vouched := func(v vouch.Entry) bool { return v.Weight >= enough }
 	for _, member := range heavyFirst(ctx, members, light, s.config.Self) {
-		if light[member] && slices.ContainsFunc(offered, vouched) { // each could cost a timeout
+		if light[member] && slices.ContainsFunc(offered, vouched) {
 			break
 		}
 		raw, _ := ask(ctx, member, numbersRequest(askOffer, height, pruned)) // no answer is no offer
@@ -161,8 +196,7 @@ func (s *snapshotExchange) trusted(ctx context.Context) *consensus.Set {
 }
 
 const (
-	// snapshotTurn is how long the first source may take while others wait. Turns grow, because wrong chunks
-	// show only at the end, so that one source may have to send them all.
+	// snapshotTurn is how long the first source may take while others wait. Later turns grow.
 	snapshotTurn = time.Minute
 
 	// Correct members may replace a snapshot while a faulty one sends it slowly. So after a round of turns

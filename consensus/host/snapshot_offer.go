@@ -72,8 +72,42 @@ func sharedTip(_ context.Context, stored *snapshot.Snapshot) (decisions.Tip, err
 	return at, err
 }
 
-// snapshotExchange offers a Family's shared snapshots to peers, and says whose snapshots to trust. It
-// hands the host only a snapshot that a correct member must have signed, with its verified decision.
+// snapshotExchange serves a Family's snapshots to peers, and fetches one when peers have pruned
+// this replica's next decision. Such a replica cannot replay the chain, so it must take a state
+// from others, although any single source may lie or stall.
+//
+// A snapshot's name is its height and a hash that covers its data and its sharedMeta. Correct
+// members save equal bytes, and so compute equal names. When the height stands still, fetchIfPruned
+// takes these steps:
+//
+//  1. survey finds a name that a correct member must have signed.
+//  2. fetchFromAny lets the signers send chunks in turns. Each continues where the last has
+//     stopped. Wrong chunks show only at the end, so one source may have to send them all, and
+//     turns grow until that fits.
+//  3. fetchFrom also fetches the decision of that height, with which the decision log will begin.
+//     Its proof may differ between members, so the name covers only its bodies.
+//  4. The result is put in fetched. That ends the runner with errSnapshotFetched. The host then
+//     starts again from its store, and calls install before it restores the application.
+//
+// No source has to be trusted. The name fixes the data, and through sharedMeta the validators
+// against which the decision is verified. A faulty source can thus only waste its turns. The
+// replica's tip does not move before install, so an interrupted transfer does no harm.
+//
+// Invariants:
+//
+//   - The data is that of the name: FetchNamed compares the manifest's ID
+//     (TestWrongChunksAreRefused).
+//   - The decision has the snapshot's height, epoch and bodies, is of no earlier era, and has a
+//     valid proof if the protocol has proofs: the checks in fetchFrom
+//     (TestFetchedSnapshotComesOnlyWithItsOwnProvedDecision).
+//   - A slow source cannot keep the others waiting: errTurnOver in takeTurn
+//     (TestSourcesOfASnapshotTakeTurns).
+//   - A Run gets only snapshots that its own keeper has stored: fetchIfPruned compares the keepers
+//     (TestSnapshotOfAnEarlierRunIsNotHandedOver).
+//   - The tip never moves back, even if decisions have overtaken the transfer: install compares the
+//     heights (TestSnapshotThatTheLogHasReachedIsDropped).
+//   - A snapshot is offered only while its decision is held, since step 3 needs that: serve filters
+//     the names (TestSnapshotIsOfferedOnlyWhileItsDecisionIsHeld).
 type snapshotExchange struct {
 	family   *family
 	config   *Config

@@ -46,8 +46,41 @@ func decodeBatch(raw []byte, txsMax int) (batch, error) {
 	return b, r.Err()
 }
 
-// batchApp is the chain as the application of a protocol with Traits.Merges. Validators propose
-// transactions, and every node derives one block from each decision.
+// batchApp is the chain as the application of a protocol with Traits.Merges, such as a DAG. There
+// all validators propose at once, and none knows which transactions will come before its own. So
+// they cannot propose blocks. They propose batches of transactions, and every node derives one
+// block from each decision.
+//
+//  1. Prepare makes a batch of a slot and this validator's share of the pool. The planner divides
+//     the senders among the validators, so that few transactions are proposed twice.
+//  2. Validate checks a batch's form and time. It executes nothing, because all nodes must come to
+//     the same verdict whatever their tips.
+//  3. MergeByAuthor joins the batches of a decision.
+//  4. Apply derives a block from them, without the repeated and invalid transactions, and finalizes
+//     it. The decision proves only the batches, so the attester then collects signatures of the
+//     block.
+//
+// All nodes derive the same block, because it depends only on the decision and the parent. The pool
+// and the planner affect only what a validator proposes. Its clock also affects when it accepts a
+// batch or derives a block, but never what a decision yields.
+//
+// Invariants:
+//
+//   - No validator can move the time of blocks ahead, or backdate transactions without delay:
+//     Validate puts off future and stale batches (TestBatchMustBeBoundedAndOfThePresent).
+//   - A batch is cheap to decode: batchTxsMax in decodeBatch (the same test).
+//   - One author cannot crowd the others out of a block: sharesFirst
+//     (TestOneAuthorCannotFillABlock).
+//   - A block has the latest slot of its batches, but at least the one after its parent's: the
+//     maxima in MergeByAuthor and derive
+//     (TestDerivedBlockHasTheLatestSlotOfItsBatchesOrElseTheNext).
+//   - A validator that begins rounds hastily cannot use up slots faster than they pass: derive
+//     waits for the next slot, though for at most one slot's length
+//     (TestDerivedBlockWaitsForItsSlotButAtMostForOne).
+//   - A decision yields one block, even if the host repeats it after a crash: Apply first looks for
+//     the stored block (TestRepeatedDecisionDerivesNoSecondBlock).
+//   - A node that has derived the wrong validators stops, instead of banning the right ones: Apply
+//     calls awaitChange (TestDAGNodeWithOtherValidatorsStops).
 type batchApp struct {
 	*app
 	bySlot bool // Traits.MergesBySlot
@@ -69,8 +102,8 @@ func (*batchApp) BatchSlot(payload []byte) uint64 {
 	return r.Uint(math.MaxInt64)
 }
 
-// Validate checks only the form, because all nodes must come to the same verdict whatever their tips.
-// A batch from the future waits, so that no validator can move the time of blocks ahead.
+// Validate refuses a malformed batch, and an own one whose time is in doubt. It returns a
+// *host.Later for any other that is stale or from the future.
 func (a *batchApp) Validate(ctx context.Context, _ uint64, payload []byte) error {
 	b, err := decodeBatch(payload, batchTxsMax)
 	if err != nil {
@@ -131,8 +164,7 @@ func (a *batchApp) Apply(ctx context.Context, d consensus.Decided) (consensus.Ou
 	return outcome, err
 }
 
-// derive returns the encoded block of a merged batch. Any validator can begin a round, so it waits
-// for a slot that is ahead: otherwise a hasty one could use up slots faster than they pass.
+// derive returns the encoded block of a merged batch.
 func (a *batchApp) derive(ctx context.Context, payload []byte) ([]byte, error) {
 	merged, err := decodeBatch(payload, math.MaxInt)
 	if err != nil {
