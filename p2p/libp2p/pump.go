@@ -234,10 +234,11 @@ func (p *pump) run(context.Context) error {
 			continue
 		}
 		p.inside = true
+		room := min(len(buf), aheadMax-len(p.ahead))
 		p.mu.Unlock()
 		n, err := 0, p.hear()
 		if err == nil && !p.told() {
-			n, err = p.raw(buf)
+			n, err = p.raw(buf[:room])
 		}
 		p.mu.Lock()
 		p.inside = false
