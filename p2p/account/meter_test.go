@@ -204,7 +204,7 @@ func TestWaitPutsOffTheReadDeadline(t *testing.T) {
 
 func TestOurSessionIsChargedOnlyWhileItIsPushed(t *testing.T) {
 	withBooks(t, account.Config{BytesPerSecond: 1}, func(b books) {
-		s, _ := b.open("p", true)
+		s, end := b.open("p", true)
 		pushed := false
 		account.MeterPushed(s, func() bool { return pushed })
 		account.MeterPushed(new(stub), nil) // does nothing
@@ -212,6 +212,8 @@ func TestOurSessionIsChargedOnlyWhileItIsPushed(t *testing.T) {
 		assert.Zero(t, b.load("p"))
 		pushed = true
 		assert.Equal(t, time.Second, b.move(s.Write, 100))
+		end()
+		assert.Empty(t, b.sessions())
 		for ours, wait := range map[bool]time.Duration{true: 0, false: time.Second} {
 			began := env.Now(b.ctx)
 			b.open("p", ours)
@@ -242,4 +244,39 @@ func TestWrappedStreamKeepsItsOptionalMethods(t *testing.T) {
 		assert.Equal(t, p2p.ErrGone, full.(p2p.Prober).Probe())
 		assert.Equal(t, p2p.ErrGone, full.(tapped).Tap()(nil, table.Step{}))
 	}
+}
+
+func TestEveryWaitEndsWithItsContext(t *testing.T) {
+	withBooks(t, account.Config{BytesPerSecond: 1}, func(b books) {
+		ended, cancel := env.WithCancel(b.ctx)
+		cancel()
+		began := env.Now(b.ctx)
+		for range 2 { // the second session would wait as it opens
+			s, _ := b.Open(ended, &stub{ctx: b.ctx}, account.Usage{Peer: "p"})
+			b.move(s.Write, 100)
+		}
+		assert.Equal(t, began, env.Now(b.ctx))
+	})
+}
+
+func TestPeerWaitsForThoseOfItsClassAndAbove(t *testing.T) {
+	cfg := account.Config{
+		BytesPerSecond: 1000, PublicUploadBytesPerSecond: 1 << 20,
+		Essential: func(_ *stm.Tx, p p2p.PeerID) bool { return p != "public" },
+		Trusted:   func(_ *stm.Tx, p p2p.PeerID) bool { return p == "trusted" },
+	}
+	ranked := []p2p.PeerID{"public", "light", "trusted"}
+	for i, first := range ranked {
+		for j, second := range ranked {
+			withBooks(t, cfg, func(b books) {
+				a, _ := b.open(first, false)
+				c, _ := b.open(second, false)
+				assert.Zero(t, b.move(a.Write, 1000))
+				assert.Equal(t, i >= j, b.move(c.Write, 1000) > 0, "%s after %s", second, first)
+			})
+		}
+	}
+	withBooks(t, cfg, func(b books) {
+		assert.Zero(t, b.move(b.LimitUpload(b.ctx, &stub{ctx: b.ctx}, "light").Write, 2<<20), "only public peers are capped")
+	})
 }

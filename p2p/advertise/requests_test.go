@@ -59,6 +59,7 @@ func (s stage) advertise(p *Peer, ids ...chain.Hash) error {
 type exchange struct {
 	requests [][]chain.Hash
 	ended    error // of Fetch
+	served   bool  // the server has ended
 }
 
 // fetch starts a session with a server that answers each request after a delay, and waits a millisecond.
@@ -72,6 +73,7 @@ func (s stage) fetch(p *Peer, trusted bool, src Source, delay time.Duration) *ex
 	s.scope.Go("serve", func(ctx context.Context) error {
 		idle, session := NewResponder(ctx, p2p.Conn{Stream: b})
 		defer session.Close(0)
+		defer func() { x.served = true }()
 		for {
 			m, _ := idle.Recv()
 			request, ok := m.(*ResponderIdleRequest)
@@ -153,7 +155,10 @@ func TestRefusedBodyEndsTheSessionAndIsNotAskedForAgain(t *testing.T) {
 		client.cfg.Take = func(*stm.Tx, p2p.PeerID, chain.Hash, []byte) error { return refusal }
 		p := client.Peer()
 		assert.NoError(t, s.advertise(p, idsOf(bodies...)...))
-		assert.Equal(t, refusal, s.fetch(p, false, newShelf(bodies[1:]...), 0).ended)
+		x := s.fetch(p, false, newShelf(bodies[1:]...), 0)
+		s.sleep(time.Minute)
+		assert.Equal(t, refusal, x.ended)
+		assert.True(t, x.served)
 		assert.Equal(t, [][]chain.Hash{idsOf(bodies[2])}, s.fetch(p, false, newShelf(), 0).requests)
 	})
 }

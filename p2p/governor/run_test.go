@@ -87,7 +87,9 @@ func (r *rig) backsOff(deed governor.Deed, least, most time.Duration) {
 		assert.WithinRange(r.t, times[i], times[i-1].Add(limit/2), times[i-1].Add(limit), "%v %d", deed, i)
 		limit = min(2*limit, most)
 	}
-	assert.Greater(r.t, len(times), 20)
+	if last := len(times) - 1; assert.Greater(r.t, last, 20) {
+		assert.NotEqual(r.t, times[last].Sub(times[last-1]), times[last-1].Sub(times[last-2]), "chance has no part")
+	}
 }
 
 // govern runs a script in a simulation. The script starts the governor by calling run.

@@ -22,13 +22,19 @@ func TestEachAskerGetsItsOwnLastingSample(t *testing.T) {
 		id := p2p.PeerID(fmt.Sprint(i))
 		all = append(all, Peer{ID: id, Addr: string(id), Source: id, Connected: i < 30})
 	}
-	g := &Governor{book: stm.NewVar(bookOf(all...))}
+	node := func() *Governor {
+		g, err := New(t.Context(), Config{Network: struct{ Network }{}, Ledger: struct{ Ledger }{}})
+		require.NoError(t, err)
+		g.book.Store(t.Context(), bookOf(all...))
+		return g
+	}
+	g := node()
 	whole := shared(t, g.Share, "0", 100)
 	require.Len(t, whole, 29, "the connected ones, without the asker")
 	require.NotContains(t, whole, "0")
 	require.Equal(t, whole[:5], shared(t, g.Share, "0", 5))
-	require.NotEqual(t, shared(t, g.Share, "a", 5), shared(t, g.Share, "b", 5))
-	require.NotEqual(t, whole, shared(t, (&Governor{book: g.book, salt: 1}).Share, "0", 100))
+	require.NotEqual(t, shared(t, g.Share, "a", 20), shared(t, g.Share, "b", 20))
+	require.NotEqual(t, whole, shared(t, node().Share, "0", 100), "an asker could work the order out")
 }
 
 func TestFurtherAddressesAreSharedIfConfiguredOrThePeersOwn(t *testing.T) {

@@ -57,7 +57,8 @@ func TestDecideKeepsEachTarget(t *testing.T) {
 		{"churn waits for other deeds", Targets{0, 1, 0, 0}, "cd a", "[{activate 0}]"},
 		{"churn replaces the worst", Targets{0, 2, 2, 0}, "cdf cdf d cdb c cd cd", "[{rest 1} {activate 5}]"},
 		{"a guest may replace a guest", Targets{0, 1, 1, 0}, "cf c", "[{rest 0} {activate 1}]"},
-		{"churn spares roots", Targets{0, 1, 1, 0}, "rcdf d c a", "[]"},
+		{"churn drops no root", Targets{0, 1, 1, 0}, "rcdf d c a", "[]"},
+		{"churn rests no root", Targets{0, 1, 1, 0}, "rcdf cd", "[]"},
 		{"churn drops our own worst", Targets{0, 2, 0, 0}, "cdf cdf cf d a", "[{drop 1}]"},
 		{"churn needs somebody to dial", Targets{0, 1, 0, 0}, "cdf ad acf - ab aw", "[]"},
 	} {

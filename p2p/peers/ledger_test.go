@@ -95,3 +95,18 @@ func TestEnforceDisconnectsNobodyAfterItsEnd(t *testing.T) {
 	})
 	assert.ErrorIs(t, err, context.Canceled)
 }
+
+func TestAgeDecidesOnlyBetweenEqualScores(t *testing.T) {
+	simulate(t, func(ctx context.Context) {
+		l := peers.NewLedger(peers.Config{ScoresMax: 21})
+		for i := range 20 {
+			l.Credit(ctx, p2p.PeerID(fmt.Sprint("old", i)), 20)
+		}
+		for i := range 5 { // each displaces the one before
+			assert.NoError(t, env.Sleep(ctx, time.Second))
+			l.Credit(ctx, p2p.PeerID(fmt.Sprint("new", i)), 0.5)
+		}
+		stats, _ := stm.Query(ctx, l.Stats)
+		assert.Equal(t, 20, stats.Standings["good"])
+	})
+}
