@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/p2ptest"
+	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
@@ -63,29 +64,35 @@ type exchange struct {
 }
 
 // fetch starts a session with a server that answers each request after a delay, and waits a millisecond.
-func (s stage) fetch(p *Peer, trusted bool, src Source, delay time.Duration) *exchange {
+func (s stage) fetch(p *Peer, trusted bool, src *shelf, delay time.Duration) *exchange {
 	x := new(exchange)
 	a, b := p2ptest.Pipe(s.ctx)
 	s.scope.Go("fetch", func(ctx context.Context) error {
-		x.ended = p.Fetch(ctx, p2p.Conn{Stream: a, Essential: func(context.Context) bool { return trusted }})
+		x.ended = p.Fetch(ctx, p2p.Conn{
+			Stream:    a,
+			Essential: func(context.Context) bool { return true },
+			Light:     func(context.Context) bool { return !trusted },
+		})
 		return nil
 	})
 	s.scope.Go("serve", func(ctx context.Context) error {
-		idle, session := NewResponder(ctx, p2p.Conn{Stream: b})
+		session := p2p.NewSession(ctx, Protocol(), table.Responder, p2p.Conn{Stream: b})
 		defer session.Close(0)
-		defer func() { x.served = true }()
-		for {
-			m, _ := idle.Recv()
-			request, ok := m.(*ResponderIdleRequest)
+		for { // any error ends the session, and so the next Recv
+			m, _ := session.Recv()
+			request, ok := m.(*MsgRequest)
 			if !ok {
+				x.served = true
 				return nil
 			}
 			x.requests = append(x.requests, request.IDs)
-			_ = env.Sleep(ctx, delay) // the answer fails if the script has ended
-			var err error
-			if idle, err = send(ctx, request.Next, request.IDs, src); err != nil {
-				return nil
+			_ = env.Sleep(ctx, delay)
+			for _, id := range request.IDs {
+				if body, ok := src.bodies.Load(ctx).Get(id); ok {
+					_ = session.Send(&MsgBody{Body: body})
+				}
 			}
+			_ = session.Send(new(MsgEnd))
 		}
 	})
 	s.sleep(time.Millisecond)
@@ -122,10 +129,11 @@ func TestWhenASecondPeerIsAsked(t *testing.T) {
 		firstTrusted, secondTrusted bool
 		firstTakes, want            time.Duration
 	}{
-		{"both public", false, false, time.Second, hedge},
+		{"neither trusted", false, false, time.Second, hedge},
 		{"both trusted", true, true, time.Second, hedge},
 		{"after a trusted one", true, false, time.Second, hedge},
-		{"once a public one has ended", false, false, hedge / 2, hedge / 2},
+		{"a trusted one after another", false, true, time.Second, 2 * time.Millisecond}, // as soon as both have begun
+		{"once another has ended", false, false, hedge / 2, hedge / 2},
 		{"once a trusted one has ended", true, false, hedge / 2, hedge / 2},
 	} {
 		onStage(t, func(s stage) {
@@ -178,7 +186,7 @@ func TestServeLeavesOutAnOversizeBodyAndEndsAtDone(t *testing.T) {
 			served = Serve(ctx, p2p.Conn{Stream: b}, make(sized, BodyBytesMax+1))
 			return nil
 		})
-		_, session := NewInitiator(s.ctx, p2p.Conn{Stream: a})
+		session := p2p.NewSession(s.ctx, Protocol(), table.Initiator, p2p.Conn{Stream: a})
 		assert.NoError(t, session.Send(&MsgRequest{IDs: []chain.Hash{{1}, {0}}}))
 		m, _ := session.Recv()
 		if body, ok := m.(*MsgBody); assert.True(t, ok) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -86,7 +87,7 @@ func TestErrorsGiveTheirCause(t *testing.T) {
 		require.EqualError(t, err, want)
 		require.NotContains(t, err.(interface{ Unwrap() []error }).Unwrap(), nil)
 	}
-	for err, isGone := range map[error]bool{cause: false, io.EOF: true, network.ErrReset: true, &network.StreamError{}: true} {
+	for err, isGone := range map[error]bool{cause: false, new(net.AddrError): false, io.EOF: true, network.ErrReset: true, &network.StreamError{}: true} {
 		require.ErrorIs(t, ioError(stubConn{}, err), err)
 		require.Equal(t, isGone, errors.Is(ioError(stubConn{}, err), p2p.ErrGone), err)
 	}

@@ -152,3 +152,24 @@ func TestOpenedStreamOutlivesTheLimitsOfOpen(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestOpenOnAConnectionThatHasJustEndedSaysWhy(t *testing.T) {
+	onMock(t, ExclusiveHost, func(t *testing.T, m *mockHost) {
+		m.connect("a").why.Store(&network.ConnError{ErrorCode: 0x1003, Remote: true})
+		_, err := m.net.Open(t.Context(), textID('a'), mockProtocol)
+		var gone *GoneError
+		require.ErrorAs(t, err, &gone)
+		require.Equal(t, p2p.CodeViolation, gone.Code)
+	})
+}
+
+func TestDialClearsTheBackOffOfItsRelayToo(t *testing.T) {
+	h, err := NewHost(completed(t, HostConfig{Listen: "none"}))
+	require.NoError(t, err)
+	defer h.Close()
+	backoff, at := h.Network().(*swarm.Swarm).Backoff(), ma.StringCast("/ip4/127.0.0.1/tcp/1")
+	backoff.AddBackoff(rawID('r'), at)
+	circuit := at.Encapsulate(ma.StringCast("/p2p/" + string(textID('r')) + "/p2p-circuit"))
+	(&Network{host: h}).withoutBackoff(t.Context(), rawID('a'), circuit)
+	require.False(t, backoff.Backoff(rawID('r'), at))
+}

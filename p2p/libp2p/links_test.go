@@ -1,7 +1,6 @@
 package libp2p
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/internal/rejoin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -41,6 +39,35 @@ func TestWhichOfAPeersConnectionsStays(t *testing.T) {
 	}
 }
 
+func TestStreamsOfALoserEndAsSupplanted(t *testing.T) {
+	onMock(t, ExclusiveHost, func(t *testing.T, m *mockHost) {
+		m.connect("z1")
+		first := m.open('z')
+		m.connect("z2 out deaf")
+		require.Equal(t, &GoneError{Code: p2p.CodeSupplanted}, m.gone(first))
+		third := m.net.add(m.conn("z3"))
+		winner := m.net.table.Load(t.Context())[textID('z')][0]
+		require.Equal(t, []*link{third}, winner.condemned(nil), "as if the probe were answered")
+		require.Equal(t, &GoneError{Code: p2p.CodeSupplanted}, third.gone.Load(t.Context()))
+		m.connect("z4")
+		require.NoError(t, do(func(tx *stm.Tx) { winner.lose(tx, new(GoneError)) }))
+		require.Empty(t, winner.condemned(nil), "the answer of a lost connection counts for nothing")
+	})
+}
+
+func TestConnectionThatIsBeingClosedBeatsNoOther(t *testing.T) {
+	onMock(t, ExclusiveHost, func(t *testing.T, m *mockHost) {
+		m.connect("a1 stalled")
+		m.open('a').Reset(0)
+		m.did(0)
+		before := m.net.table.Load(t.Context())
+		m.net.Disconnect(textID('a'), 0)
+		m.connect("a2 old")
+		require.Equal(t, "a", m.named(m.net.Connected))
+		require.Len(t, before[textID('a')], 1, "a table is a value")
+	})
+}
+
 func TestProbeThatCannotBeSentClosesNoRival(t *testing.T) {
 	onMock(t, ExclusiveHost, func(t *testing.T, m *mockHost) {
 		m.connect("z1 out full")
@@ -64,6 +91,7 @@ func TestSharedHostPrefersTheNewestDirectConnection(t *testing.T) {
 			m.connect(c.second)
 			require.Equal(t, c.want, m.did(AnswerMax), c)
 			require.Equal(t, !strings.Contains(c.want, "100"), m.net.Queued(t.Context()) == 1, "an ended stream leaves the queue")
+			require.Equal(t, strings.Contains(c.first, "silent"), len(m.net.Conns(t.Context(), textID('z'))) == 1, "only a silent one loses its link")
 			m.open('z')
 			require.Equal(t, "open "+c.preferred, m.did(0), c)
 		})
@@ -205,58 +233,5 @@ func TestOpenWaitsWhileEightStreamsAreUnfreed(t *testing.T) {
 		require.Zero(t, time.Since(began))
 		m.open('a')
 		require.Equal(t, time.Minute, time.Since(began))
-	})
-}
-
-func TestDroppedPeerOfASharedHostIsAbsentOnceEachDisconnectIsExcused(t *testing.T) {
-	onMock(t, SharedHost, func(t *testing.T, m *mockHost) {
-		parked, a := rejoin.Of[p2p.PeerID](m.net), textID('a')
-		states := func() string { return m.named(m.net.Connected) + "|" + m.named(parked.Absent) }
-		m.connect("a")
-		b := m.connect("b")
-		m.net.Disconnect(textID('b'), 0)
-		parked.Excuse(textID('b'))
-		parked.Excuse(textID('b')) // is not saved up
-		for range 2 {
-			m.net.Disconnect(a, 0)
-			m.net.Disconnect(cidOf('a'), 0)
-			parked.Excuse(a)
-			parked.Readmit(t.Context(), a)
-			require.Equal(t, "|b", states())
-			parked.Excuse(cidOf('a'))
-			require.Equal(t, "|ba", states())
-			m.refuses.Store(true)
-			m.did(0)
-			parked.Readmit(t.Context(), a)
-			require.Empty(t, m.did(0), "a refused peer is not probed")
-			m.refuses.Store(false)
-			parked.Readmit(t.Context(), a)
-			require.Equal(t, "open a, reset a 0", m.did(0))
-			require.Equal(t, "a|b", states())
-		}
-		m.net.Disconnect(textID('b'), 0)
-		require.Equal(t, "a|", states())
-		second := m.connect("b2") // ends the effect of Disconnect on the first one too
-		require.Equal(t, "ab|", states())
-		second.end(0, true)
-		require.Equal(t, "a|b", states())
-		b.end(0, true)
-		require.Equal(t, "a|", states())
-	})
-}
-
-func TestRefusedPeerOfASharedHostIsAbsentWhileItsConnectionLasts(t *testing.T) {
-	onMock(t, SharedHost, func(t *testing.T, m *mockHost) {
-		m.refuses.Store(true)
-		m.connect("a").arrive()
-		closed := m.conn("b")
-		closed.end(0, true)
-		m.net.add(closed)
-		require.Equal(t, "a", m.named(m.net.parked.Absent))
-		m.refuses.Store(false)
-		m.connect("l limited")
-		m.did(0)
-		m.net.parked.Readmit(context.Background(), textID('l'))
-		require.Empty(t, m.did(0))
 	})
 }

@@ -164,9 +164,12 @@ type mockStore struct {
 	m *mockHost
 }
 
-func (s mockStore) AddAddrs(peer.ID, []ma.Multiaddr, time.Duration) {}
-func (s mockStore) Addrs(peer.ID) []ma.Multiaddr                    { return s.m.addrs }
-func (s mockStore) GetProtocols(peer.ID) ([]protocol.ID, error)     { return s.m.listed, nil }
+func (s mockStore) AddAddrs(_ peer.ID, _ []ma.Multiaddr, lifetime time.Duration) {
+	assert.Equal(s.m.t, peerstore.TempAddrTTL, lifetime, "a false address must not stay")
+}
+
+func (s mockStore) Addrs(peer.ID) []ma.Multiaddr                { return s.m.addrs }
+func (s mockStore) GetProtocols(peer.ID) ([]protocol.ID, error) { return s.m.listed, nil }
 
 type mockManager struct {
 	connmgr.ConnManager

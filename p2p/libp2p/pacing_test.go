@@ -68,6 +68,9 @@ func TestSubscribersLearnOfAnEndOnceItsFrameIsOver(t *testing.T) {
 	cancel()
 	_, _ = e.Read(make([]byte, 1))
 	require.Equal(t, "abb", told)
+	e.follow(append(frame, 0, data, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0))
+	_, _ = e.Read(nil)
+	require.Equal(t, "abbb", told, "a later frame hides no end")
 }
 
 func TestPartingWaitsASecondUnlessThePeerPartsToo(t *testing.T) {

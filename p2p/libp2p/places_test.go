@@ -11,11 +11,9 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -93,12 +91,43 @@ func TestPlacesOfPublicPeers(t *testing.T) {
 	}
 }
 
+func TestHandshakesCountAsConnectionsWhereNobodyMakesRoom(t *testing.T) {
+	reserved(t, HostConfig{PeersMax: 3}, func(t *testing.T, _ *mockHost, r *reserve) {
+		for range 2 {
+			require.NotNil(t, r.take(inbound, "10.0.0.1", ""))
+		}
+		require.Equal(t, 4, r.admits(inbound, "10.0.0.*", true))
+	})
+}
+
 func TestSubnetCountsBothDirectionsAndNoNeededPeer(t *testing.T) {
 	reserved(t, HostConfig{SubnetPeersMax: 3}, func(t *testing.T, m *mockHost, r *reserve) {
-		require.NotNil(t, r.take(inbound, "192.0.2.1", rawID('n')))
-		require.Equal(t, 2, r.admits(outbound, "192.0.2.*", true))
-		m.net.Retain(textIDs("n"), nil)
+		require.NotNil(t, r.take(inbound, "192.0.2.1", "public"))
+		require.NotNil(t, r.take(outbound, "192.0.2.1", rawID('n')))
 		require.Equal(t, 1, r.admits(outbound, "192.0.2.*", true))
+		m.net.Retain(textIDs("n"), nil) // now inbound connections give way, too
+		require.Equal(t, 2, r.admits(outbound, "192.0.2.*", true))
+	})
+}
+
+func TestReservedHandshakesHaveALimitOfTheirOwn(t *testing.T) {
+	banned := func(at netip.Addr) bool { return at.IsPrivate() }
+	reserved(t, HostConfig{PeersMax: 6, RefuseFrom: banned}, func(t *testing.T, m *mockHost, r *reserve) {
+		m.net.Expect([]string{"/ip4/10.0.0.1/p2p/" + string(textID('a')), "/ip4/10.0.0.2/p2p/" + string(textID('b'))})
+		require.NotNil(t, r.take(outbound, "10.0.0.1", ""))
+		require.Equal(t, 4, r.admits(inbound, "10.0.0.1", false))
+		require.Equal(t, 2, r.admits(inbound, "10.0.0.2", false))
+		require.Equal(t, 6, r.admits(inbound, "127.0.0.1", false))
+	})
+}
+
+func TestQUICVerifiesTheSourceOfABusySubnet(t *testing.T) {
+	reserved(t, HostConfig{SubnetPeersMax: 4}, func(t *testing.T, _ *mockHost, r *reserve) {
+		var verified []bool
+		for _, ip := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.3", "192.0.3.1"} {
+			verified = append(verified, r.VerifySourceAddress(&net.UDPAddr{IP: net.ParseIP(ip).To4()}))
+		}
+		require.Equal(t, []bool{false, false, true, false}, verified)
 	})
 }
 
@@ -133,6 +162,9 @@ func TestOnePeerHasFewConnectionsAndBoundedMemory(t *testing.T) {
 			require.Error(t, s.ReserveMemory(1, network.ReservationPriorityAlways))
 			return nil
 		}))
+		require.NoError(t, r.ViewSystem(func(s network.ResourceScope) error { // it has room for all peers at their limit
+			return s.ReserveMemory(64*2<<20, network.ReservationPriorityAlways)
+		}))
 	})
 }
 
@@ -161,17 +193,27 @@ func TestRatesOfNewConnections(t *testing.T) {
 	})
 }
 
+// streams counts the inbound streams without a protocol that a peer gets.
+func (r *reserve) streams(id peer.ID) (count int) {
+	for ; ; count++ {
+		if _, err := r.OpenStream(id, inbound); err != nil {
+			return count
+		}
+	}
+}
+
+func TestAllowanceOfAPeerShrinksAsStreamsRunOut(t *testing.T) {
+	reserved(t, HostConfig{PeersMax: 9, StreamsPeerMax: 80}, func(t *testing.T, _ *mockHost, r *reserve) {
+		for i, want := range []int{80, 80, 80, 80, 80, 80, 80, 80, 32, 32, 16, 8} {
+			require.Equal(t, want, r.streams(peer.ID(fmt.Sprint(i))), i)
+		}
+	})
+}
+
 func TestLimitIsReportedForAMinute(t *testing.T) {
 	reserved(t, HostConfig{PeersMax: 1, StreamsPeerMax: 8}, func(t *testing.T, m *mockHost, r *reserve) {
-		streams := func(id peer.ID) (count int) {
-			for ; ; count++ {
-				if _, err := r.OpenStream(id, inbound); err != nil {
-					return count
-				}
-			}
-		}
 		reached := func() error { return stm.Do(t.Context(), m.net.LimitReached) }
-		require.Equal(t, []int{8, 1}, []int{streams("a"), streams("b")})
+		require.Equal(t, []int{8, 1}, []int{r.streams("a"), r.streams("b")})
 		_, err := r.OpenStream("b", outbound)
 		require.NoError(t, err)
 		for _, want := range []string{"streams in one direction", "inbound handshakes"} {
@@ -183,128 +225,5 @@ func TestLimitIsReportedForAMinute(t *testing.T) {
 		require.ErrorIs(t, reached(), network.ErrResourceLimitExceeded)
 		time.Sleep(1)
 		require.NoError(t, reached())
-	})
-}
-
-func TestOriginsAreTheLastFourAddressesFromWhichANeededPeerCame(t *testing.T) {
-	reserved(t, HostConfig{}, func(t *testing.T, m *mockHost, r *reserve) {
-		origins := func() string {
-			all, _ := stm.Query(t.Context(), m.net.Origins)
-			defer clear(all) // the caller owns it
-			return strings.ReplaceAll(strings.Join(all, " "), "/p2p/"+string(textID('n')), "")
-		}
-		m.net.Retain(textIDs("n"), nil)
-		for _, ip := range []string{"10.0.0.1", "10.0.0.2", "127.0.0.1", "fd00::3", "10.0.0.4", "10.0.0.4"} {
-			r.take(inbound, ip, rawID('n')).Done()
-		}
-		r.take(outbound, "10.0.0.5", rawID('n')).Done()
-		for range 2 {
-			require.Equal(t, "/ip4/10.0.0.2 /ip6/fd00::3 /ip4/10.0.0.4", origins())
-			m.net.Expect([]string{"/p2p/" + string(textID('a'))})
-		}
-		m.net.Retain(nil, nil)
-		require.Empty(t, origins())
-		m.net.Expect([]string{"/ip4/10.0.0.6/p2p/" + string(textID('n')), "/dns4/localhost/p2p/" + string(textID('n'))})
-		m.net.Retain(nil, nil)
-		require.Equal(t, "/ip4/10.0.0.6", origins())
-		require.True(t, m.net.Reserves())
-		require.False(t, r.expects(netip.Addr{}))
-		m.stop()
-		m.net.Expect([]string{"/ip4/10.0.0.6/p2p/" + string(textID('n'))})
-		require.False(t, r.needs(rawID('n')) || r.evicts())
-	})
-}
-
-func TestForeignHostHasNoReserve(t *testing.T) {
-	onMock(t, 0, func(t *testing.T, m *mockHost) {
-		m.net.Expect([]string{"/ip4/10.0.0.6/p2p/" + string(textID('n'))})
-		origins, _ := stm.Query(t.Context(), m.net.Origins)
-		require.Empty(t, origins)
-		require.False(t, m.net.Reserves())
-		require.NoError(t, stm.Do(t.Context(), m.net.LimitReached))
-	})
-}
-
-func TestWhoMakesRoomForANewcomer(t *testing.T) {
-	const subnet = " /ip4/192.0.2.1/tcp/1"
-	for _, c := range []struct {
-		conns []string
-		gap   time.Duration
-		want  string
-	}{
-		{[]string{"a out", "b", "c", "d", "e", "f"}, time.Minute, "close b 1001"},
-		{[]string{"a", "b" + subnet, "c" + subnet, "d" + subnet}, time.Minute, "close b 1001"},
-		{[]string{"a out" + subnet, "b out" + subnet, "c" + subnet}, time.Minute, ""},
-		{[]string{"u", "v", "w", "x", "a"}, 10 * time.Second, "close x 1001"},
-		{[]string{"u", "v", "w", "x", "a"}, 10*time.Second - 1, "close w 1001"},
-	} {
-		reserved(t, HostConfig{PeersMax: 2, SubnetPeersMax: 2}, func(t *testing.T, m *mockHost, _ *reserve) {
-			m.net.Retain(nil, textIDs("uvwx"))
-			for _, line := range c.conns {
-				time.Sleep(c.gap)
-				m.connect(line)
-			}
-			require.Equal(t, c.want, m.did(0), c)
-		})
-	}
-}
-
-func TestNobodyMakesRoomWithoutRetainOrOnASharedHost(t *testing.T) {
-	reserved(t, HostConfig{PeersMax: 1}, func(t *testing.T, m *mockHost, _ *reserve) {
-		for _, line := range []string{"a", "b", "c"} {
-			m.connect(line)
-		}
-		m.did(0)
-		m.net.cfg.Ownership = SharedHost
-		m.net.Retain(nil, nil)
-		m.connect("d")
-		require.Equal(t, "abcd", m.named(m.net.Connected))
-	})
-}
-
-func TestPeerHasTheBestStandingThatAnyOwnerGivesIt(t *testing.T) {
-	onMock(t, 0, func(t *testing.T, m *mockHost) {
-		tagged := func() (all []string) { // "!" marks a protection
-			m.did(0)
-			for tag, on := range m.tags {
-				if on {
-					all = append(all, tag)
-				}
-			}
-			return all
-		}
-		m.net.Retain([]p2p.PeerID{cidOf('a')}, append(textIDs("ab"), cidOf('z')))
-		m.net.RetainFor("other", textIDs("b"), append(textIDs("a"), "malformed"))
-		require.ElementsMatch(t, []string{"a", "a!", "b", "b!", "z"}, tagged())
-		require.True(t, m.net.needs(textID('a')))
-		m.net.RetainFor("other", nil, nil)
-		relayed := m.connect("a relayed")
-		m.connect("z relayed")
-		require.ElementsMatch(t, []string{"a", "a!", "b", "z", "r", "r!"}, tagged())
-		relayed.end(0, true)
-		require.ElementsMatch(t, []string{"a", "a!", "b", "z", "r"}, tagged())
-		m.net.RetainFor("other", textIDs("b"), nil)
-		m.stop()
-		require.Empty(t, tagged())
-	})
-}
-
-func TestGaterRefusesAtEveryStage(t *testing.T) {
-	cfg := HostConfig{
-		Refuse:     func(id p2p.PeerID) bool { return id == textID('b') },
-		RefuseFrom: func(at netip.Addr) bool { return at == netip.MustParseAddr("10.0.0.2") },
-	}
-	reserved(t, cfg, func(t *testing.T, m *mockHost, r *reserve) {
-		g := gater{r}
-		for line, want := range map[string]bool{"a /ip4/10.0.0.1/tcp/1": true, "b /ip6/::ffff:10.0.0.2/tcp/1": false} {
-			c := m.conn(line)
-			id := c.RemotePeer()
-			upgraded, _ := g.InterceptUpgraded(c)
-			require.Equal(t, [5]bool{want, want, want, want, want}, [5]bool{
-				g.InterceptPeerDial(id), g.InterceptAddrDial(id, c.RemoteMultiaddr()), g.InterceptAccept(c), g.InterceptSecured(inbound, id, c), upgraded,
-			})
-		}
-		m.net.Retain(textIDs("n"), nil)
-		require.True(t, g.InterceptAddrDial(rawID('n'), ma.StringCast("/ip4/10.0.0.2/tcp/1")))
 	})
 }

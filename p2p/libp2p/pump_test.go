@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -98,4 +99,58 @@ func TestReadAheadDoesNotHideAReset(t *testing.T) {
 		synctest.Wait()
 		require.Equal(t, &p2p.ResetError{Code: p2p.CodeShutdown, Remote: true}, ours.ended.Load(context.Background()))
 	})
+}
+
+// A peer that always has bytes ready must not outlast a deadline.
+func TestPassedDeadlineIsToldOnceAfterTheBytesThatWereThere(t *testing.T) {
+	yamuxStreams(t, 0, func(t *testing.T, ours *stream, theirs network.MuxedStream) {
+		_, err := theirs.Write([]byte("abcd"))
+		require.NoError(t, err)
+		synctest.Wait()
+		read := readOf(ours, 1)
+		require.NoError(t, ours.SetReadDeadline(time.Now()))
+		require.NoError(t, read())
+		require.ErrorIs(t, read(), os.ErrDeadlineExceeded)
+		require.NoError(t, read())
+		require.NoError(t, ours.SetReadDeadline(time.Now().Add(time.Second)))
+		require.NoError(t, read())
+		require.NoError(t, read())
+	})
+}
+
+func TestLookSeesOnlyAWatchedEndAndDisturbsNoReader(t *testing.T) {
+	yamuxStreams(t, 0, func(t *testing.T, ours *stream, theirs network.MuxedStream) {
+		ours.link.ends = new(ends)
+		ours.Watch()
+		read := begin(readOf(ours, 1))
+		ours.look()
+		_, err := theirs.Write([]byte("ab"))
+		require.NoError(t, err)
+		require.NoError(t, <-read)
+		require.NoError(t, readOf(ours, 1)())
+		require.NoError(t, theirs.CloseWrite())
+		synctest.Wait()
+		ours.look()
+		require.NoError(t, ours.ended.Load(t.Context()))
+		ours.Watch()
+		require.Equal(t, io.EOF, ours.ended.Load(t.Context()))
+	})
+}
+
+func TestPumpOverTCPEndsWithTheAnswerAndSeesAnEndBehindIt(t *testing.T) {
+	for _, want := range []error{nil, io.EOF} {
+		yamuxStreams(t, 0, func(t *testing.T, ours *stream, theirs network.MuxedStream) {
+			hello, expect := propose(mockProtocol)
+			ours.link.ends, ours.pump.answer, ours.pump.wanted = new(ends), expect, true
+			ours.look()
+			_, err := theirs.Write(hello)
+			require.NoError(t, err)
+			if want != nil {
+				require.NoError(t, theirs.CloseWrite())
+			}
+			synctest.Wait()
+			require.NoError(t, ours.pump.run(t.Context()))
+			require.Equal(t, want, ours.ended.Load(t.Context()))
+		})
+	}
 }

@@ -75,7 +75,10 @@ func (m *mockHost) discover(d discovery.Discoverer, interval, lasts time.Duratio
 	assert.ErrorIs(m.t, m.net.Discover(ctx, DiscoveryConfig{
 		Discovery: d, Namespace: "chain", Interval: interval,
 		Tracer: func(context.Context, DiscoveryFailed) { m.locked(func() { failures++ }) },
-		Found: func(_ context.Context, addr string) error {
+		Found: func(given context.Context, addr string) error {
+			ours, _ := ctx.Deadline()
+			theirs, _ := given.Deadline()
+			assert.Equal(m.t, ours, theirs, "the timeout of a search would end Discover")
 			found = append(found, addr)
 			return nil
 		},
@@ -91,7 +94,7 @@ func TestPausesOfDiscovery(t *testing.T) {
 		require.Equal(t, "1s 2s 4s 10s 1s 2s 1s 1m1s", gaps(a.attempts))
 		require.Equal(t, 5, failures, "the attempt that the end interrupts is none")
 
-		hanging := &finder{hangs: true}
+		hanging := &finder{hangs: true, peers: []peer.AddrInfo{{ID: rawID('a'), Addrs: multiaddrs("/ip4/127.0.0.1/tcp/1")}}}
 		_, failures = m.discover(hanging, time.Millisecond, 150*time.Second)
 		require.Equal(t, "1m0.001s 1m0.001s", gaps(hanging.searches))
 		require.Equal(t, 2, failures)
@@ -104,6 +107,7 @@ func TestSearchReportsTheFourBestAddressesOfAHundredPeers(t *testing.T) {
 		m.addrs = multiaddrs(append([]string{"/ip4/127.0.0.1/tcp/1", "/ip4/10.0.0.9/udp/1/quic-v1"}, best...)...)
 		found, _ := m.discover(&finder{peers: slices.Repeat([]peer.AddrInfo{{ID: rawID('a')}}, 101)}, 0, time.Millisecond)
 		require.Len(t, found, 400)
+		require.Empty(t, m.net.dialable(peer.AddrInfo{ID: m.ID()}))
 		for i, addr := range best {
 			require.Equal(t, fmt.Sprint(addr, "/p2p/", textID('a')), found[i])
 		}

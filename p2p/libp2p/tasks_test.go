@@ -49,3 +49,12 @@ func TestEndOfTheNetworkRunsTasksThatHaveNotBegun(t *testing.T) {
 		require.Equal(t, "reset a 1007", m.did(0))
 	})
 }
+
+func TestConnectionThatGetsNoTaskIsLeftAlone(t *testing.T) {
+	onMock(t, ExclusiveHost, func(t *testing.T, m *mockHost) {
+		m.net.tasks.close()
+		m.connect("a")
+		require.Empty(t, m.named(m.net.Connected))
+		require.Empty(t, m.did(0))
+	})
+}

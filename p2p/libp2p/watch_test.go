@@ -52,6 +52,8 @@ func TestWatchLastsUntilTheNextRead(t *testing.T) {
 		for _, watch := range []bool{true, false, true} {
 			if watch {
 				ours.Watch()
+				ours.Watch()
+				ours.Watch() // there is one pump all the same
 				m.did(0)
 			}
 			read := begin(readOf(ours, 1))

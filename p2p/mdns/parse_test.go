@@ -80,3 +80,11 @@ func TestAnswerIsAResponseThatPointsToTheInstance(t *testing.T) {
 	require.EqualValues(t, 120, m.Answers[0].Header.TTL)
 	require.Equal(t, &dnsmessage.PTRResource{PTR: dnsmessage.MustNewName("a._s._udp.local.")}, m.Answers[0].Body)
 }
+
+func TestWhichAddressesLeadOnlyHere(t *testing.T) {
+	for addr, want := range map[string]bool{"/ip4/127.9.9.9/tcp/1": true, "/ip6/::1/tcp/1": true, "/ip6/::12/tcp/1": false} {
+		told, here := Config{Addrs: func() []string { return slices.Repeat([]string{addr}, 100) }}.told()
+		require.Equal(t, want, here, addr)
+		require.Less(t, len(told), 100, "they must fit into an answer")
+	}
+}

@@ -28,6 +28,8 @@ func TestSocketBelongsToItsInterfaceAndScope(t *testing.T) {
 		l = lines[0].(socket)
 		require.NoError(t, l.SetReadDeadline(time.Now().Add(10*time.Second))) // against a hang
 		b := make([]byte, packetMax)
+		loops, err := l.packets.MulticastLoopback()
+		require.True(t, loops && err == nil, "other nodes may be on this machine")
 
 		Config{Addrs: func() []string { return []string{"/dns4/a/tcp/1"} }}.answer(l, records{"_s._udp", "a"})
 		n, _, err := l.hear(b)

@@ -44,7 +44,10 @@ func TestHoldsBackFollowsTheTrustOfEachHeader(t *testing.T) {
 		p.extend(p.ours, 4, 1)
 		p.extend(p.theirs, 5, 0)
 		r, trusted := relay.New(p.scope, p.ours, relay.Config{}), true
-		p.pipe(r.Sessions[0].Start, relay.Blocks(p.scope, p.theirs)[0].Serve, p2p.Conn{Essential: func(context.Context) bool { return trusted }})
+		p.pipe(r.Sessions[0].Start, relay.Blocks(p.scope, p.theirs)[0].Serve, p2p.Conn{
+			Essential: func(context.Context) bool { return true },
+			Light:     func(context.Context) bool { return !trusted },
+		})
 		for _, trusted = range []bool{true, false, true} {
 			p.extend(p.theirs, 1, 0)
 			p.heightAfter(time.Second)
@@ -151,7 +154,7 @@ func (l *picky) Check(int, int) (int, error) { return 0, l.checkErr }
 
 func (p *pair) pool(l *picky) *mempool.Pool[int, int] {
 	return must(mempool.Open(p.ctx, p.scope, mempool.Config[int, int]{
-		Ledger: l, Store: store.NewMemory(), Selection: p.ours.Selected, Block: p.ours.Block, K: 8,
+		Ledger: l, Store: store.NewMemory(), Selection: p.ours.Selected, Block: p.ours.Block, K: 8, Limits: l.limits,
 	}))
 }
 
@@ -202,5 +205,18 @@ func TestTransactionFillsItsPeersLaneAndIsNotSentBack(t *testing.T) {
 		p.pipe(session.Serve, relay.Transactions(restarted).Start, c)
 		p.heightAfter(time.Second)
 		assert.Equal(t, 1, must(stm.Query(p.ctx, restarted.Snapshot)).Len, "a new session is told of everything")
+	})
+}
+
+func TestTransactionOver256KiBIsNeverRelayed(t *testing.T) {
+	withPair(t, chainsel.Config[int]{K: 8}, func(p *pair) {
+		roomy := &picky{member: member{limits: mempool.Limits{TxBytesMax: 1 << 20}}}
+		ours, theirs := p.pool(roomy), p.pool(roomy)
+		must(theirs.Submit(p.ctx, make([]byte, 256<<10+1)))
+		must(theirs.Submit(p.ctx, make([]byte, 256<<10)))
+		ended := p.pipe(relay.Transactions(ours).Start, relay.Transactions(theirs).Serve, p2p.Conn{Peer: "p"})
+		p.heightAfter(time.Second)
+		assert.NoError(t, *ended)
+		assert.Equal(t, 1, must(stm.Query(p.ctx, ours.Snapshot)).Len)
 	})
 }
