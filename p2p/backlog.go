@@ -9,7 +9,8 @@ const (
 
 // backlog holds the sizes of a pipeline's requests behind the oldest unanswered one. The peer reads
 // the oldest for certain. It may not read the others before we have read its answers, so writing
-// them could block both sides.
+// them could block both sides. Reading while a write blocks would avoid that, but would need a second
+// goroutine, or a buffer for every answer.
 type backlog struct {
 	sizes    []int32 // a ring, made when a second request is first under way
 	first    int     // the index of the next request to become the oldest

@@ -12,6 +12,7 @@ const batchTimeMax = 100 * time.Millisecond
 
 // batch bounds how long the messages of a pipeline stay unwritten. Recv does not wait while the
 // peer's next message is buffered, so they would otherwise stay until the peer's time limit has passed.
+// It needs no timer, because Recv checks it. A quick answer can therefore wait for one slow request behind it.
 type batch struct {
 	limit time.Duration // 0 if the table pipelines nothing
 	began time.Duration // on the monotonic clock
