@@ -39,6 +39,8 @@ const Grace = 10 * time.Second
 
 // idleMin is the shortest wait for transactions that counts like a stall. Without such waits, turns come
 // often enough to tell an absent validator from one that has only lost its direct connection.
+// During a wait, the latter can be reported absent until its next vote arrives through other nodes.
+// A threshold as long as that of a stall would miss the pause of 5 s that the manual recommends.
 const idleMin = 3 * time.Second
 
 // Observation is what a replica has seen since the previous one.

@@ -5,6 +5,9 @@
 // raft.Log. Its Index counts commands, its AppendedAt is service.Now, its Term is 1, and it has no Extensions.
 // A raft.BatchingFSM gets each command through ApplyBatch, in a batch of its own.
 //
+// The adapter keeps that library's habits, since FSMs may rely on them: a sink's Cancel after Close does
+// nothing, for example. It is a nested module, so other programs depend on neither that library nor bbolt.
+//
 // # Concurrency
 //
 // As under hashicorp/raft, Apply, Snapshot and Restore run one at a time, and Persist runs beside Apply.

@@ -32,7 +32,8 @@ func parseInput(text string, v reflect.Value) error {
 }
 
 // fromPrinted turns what a terminal shows for a value of a type into the text that parseText reads. It
-// returns any other text as it is.
+// returns any other text as it is. That includes the values within JSON, where [1,234,567] is a list of
+// three numbers.
 func fromPrinted(text string, t reflect.Type) (string, error) {
 	switch {
 	case isWholeNumber(t):

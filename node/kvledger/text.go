@@ -66,6 +66,8 @@ func parseJSON(text string, v reflect.Value) error {
 	return textfile.Explain(decoder.Decode(v.Addr().Interface()))
 }
 
+// parseBytes takes no base64. A text such as abcd is valid in both forms, and most mistyped
+// hexadecimal is valid base64, so a guess could sign other bytes.
 func parseBytes(text string, v reflect.Value) error {
 	raw, err := hex.DecodeString(text)
 	switch {

@@ -75,7 +75,8 @@ func (c claim) awaitOthers(ctx context.Context) error {
 	return nil
 }
 
-// isContested reports whether another claim would keep out an exclusive lock.
+// isContested reports whether another claim would keep out an exclusive lock. The kernel reports only one
+// lock, so another program's lock over the whole directory can hide a claim.
 func (c claim) isContested() bool {
 	other := syscall.Flock_t{Type: syscall.F_WRLCK, Start: claimOffset}
 	if err := syscall.FcntlFlock(c.dir.Fd(), findDescriptorLock, &other); err != nil {

@@ -33,7 +33,8 @@ func (c *Client) Query(ctx context.Context, query, parameters string) (Value, er
 	return v, nil
 }
 
-// absentKey returns the first 200 characters of the key that a node's refusal calls absent.
+// absentKey returns the first 200 characters of the key that a node's refusal calls absent. A refusal quotes
+// no more, so a proxy that changes a later character can still make an entry look absent.
 func absentKey(err error) (key string, ok bool) {
 	refusal, ok := errors.AsType[*StatusError](err)
 	if !ok || refusal.Status != http.StatusNotFound {

@@ -16,7 +16,8 @@ const (
 
 // Watch is like Events, but asks for the status whenever the stream fails or falls silent: the node may
 // have no room for another, and proxies refuse, cut and buffer streams. It may therefore yield the same
-// status twice. It ends with an error only if that request fails too.
+// status twice. It ends with an error only if that request fails too. Polling alone would use up a
+// proxy's limit on requests.
 func (c *Client) Watch(ctx context.Context) iter.Seq2[Status, error] {
 	return func(yield func(Status, error) bool) {
 		for pause := pollPauseMin; ; pause = min(2*pause, pollPauseMax) {

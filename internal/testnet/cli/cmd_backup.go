@@ -99,6 +99,7 @@ func (o backupOptions) backup(ctx context.Context) error {
 		}
 		return page.Print(o.stdout)
 	}
+	// Scripts read this line, so it is the same for a backup that lacks a node.
 	_, err = fmt.Fprintf(o.stdout, "%s is complete. It holds private keys.\n", out)
 	return err
 }

@@ -91,7 +91,8 @@ func delimited(text string) string {
 }
 
 // ordered is delimited for text among values without labels. It escapes right-to-left text, since a
-// terminal would show the numbers after it in the opposite order.
+// terminal would show the numbers after it in the opposite order. Unicode's isolates would keep it
+// readable, but not every terminal obeys them.
 func ordered(text string) string {
 	if display.HasRightToLeft(text) {
 		return strconv.QuoteToASCII(text)

@@ -27,8 +27,9 @@ func openToRead(ctx context.Context, at folder.Place, f func(context.Context, st
 	return folder.ViewStore(ctx, cmp.Or(at.Data, at.Home), f)
 }
 
-// openOnDemand changes no file unless f writes, as a ledger may when it opens or replays blocks. It calls f only
-// once, because a ledger may take a port, a lock or the name of a metric when it opens.
+// openOnDemand changes no file unless f writes, as a ledger may when it opens or replays blocks. So it works
+// on a full or read-only disk, and spares a node whose lock it cannot see. It calls f only once, because a
+// ledger may take a port, a lock or the name of a metric when it opens.
 func openOnDemand(ctx context.Context, at folder.Place, f func(context.Context, store.Store) error) error {
 	// The scope's tasks must run also once ctx has ended, since the store waits for them.
 	return registry.Run(env.WithoutCancel(ctx), func(_ context.Context, s *registry.Scope) error {

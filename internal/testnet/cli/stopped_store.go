@@ -56,6 +56,7 @@ func holdOpen(ctx context.Context, s *registry.Scope, open storeOpener, at folde
 }
 
 // onDemandStore is open for reading until the first Apply, which opens it again for writing.
+// Keeping the writes in memory would be wrong for a ledger that pairs them with effects elsewhere.
 type onDemandStore struct {
 	scope *registry.Scope
 	hold  func(storeOpener) (_ store.Store, release func() error, _ error)

@@ -10,6 +10,7 @@ import (
 
 // storedBytes returns the bytes of a table's value, which its JSON has in base64 or as a list of numbers.
 // It reports false for any other type, and for bytes that may have a form of their own.
+// Bytes within a list or a nested struct stay as they are, because a flag takes those as JSON.
 func storedBytes(schema spec.Schema, v jsonValue, typeName string) (raw []byte, ok bool) {
 	t := schema.Types[typeName]
 	if t.Kind != "bytes" || v.null || strings.HasPrefix(typeName, "key ") { // a query needs a key as it is

@@ -47,6 +47,7 @@ func Escape(text string) string {
 
 // escapeValue also escapes each space that follows another. Only a gap ends a label or a cell, so text
 // without one passes for neither, even where a terminal disagrees about widths and begins a line with it.
+// A pager can do that too, since the command cannot see its width.
 func escapeValue(text string) string {
 	text = Escape(text)
 	var out strings.Builder

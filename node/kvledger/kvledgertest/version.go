@@ -40,6 +40,8 @@ func nameOf(function reflect.Value) string {
 	if function.IsNil() {
 		return ""
 	}
+	// The text would not identify a copied migration, since it changes with the copy's imports and types.
+	// A new migration with the old name costs only a renaming.
 	full := strings.TrimSuffix(runtime.FuncForPC(function.Pointer()).Name(), "[...]")
 	name := full[strings.LastIndex(full, ".")+1:]
 	if regexp.MustCompile(`^(func)?\d+$`).MatchString(name) { // the number changes with unrelated edits
