@@ -113,6 +113,6 @@ type Stats struct {
 	Deepest   int    `metric:"rollback_deepest_blocks" help:"Blocks that one move has taken off the selection, at most."`
 	Selected  uint64 `metric:"blocks_selected_total" help:"Blocks added to the selection."`
 	Invalid   uint64 `metric:"blocks_invalid_total" help:"Blocks found invalid."`
-	Refused   uint64 `metric:"blocks_refused_total" help:"Blocks too old, too far ahead, or for which the volatile part was full."`
-	Evicted   uint64 `metric:"blocks_evicted_total" help:"Blocks that left the volatile part because it was full."`
+	Refused   uint64 `metric:"blocks_refused_total" help:"Blocks that chain selection refused as too old or too far ahead."`
+	Evicted   uint64 `metric:"blocks_evicted_total" help:"Blocks that left the volatile part, or found no room in it, because it was full."`
 }
