@@ -54,6 +54,18 @@ func TestOnlyTheBestCandidateOfARoundIsApplied(t *testing.T) {
 	require.Len(t, query(t.Context(), s.c.Declined), 2, "each losing chain once")
 }
 
+func TestBlocksOfALongMoveAreSelectedEvenBeyondTheAnchor(t *testing.T) {
+	s := stepped(t, compact(config(store.NewMemory())))
+	ours := run(genesis, 7, "ours")
+	require.Equal(t, slices.Repeat([]Verdict{Extended}, 7), inOneRound(t, s, ours...))
+	fork := run(tipOf(ours[:6]), 8, "fork")
+	require.Equal(t, slices.Repeat([]Verdict{Switched}, 8), inOneRound(t, s, fork...))
+
+	snapshot := compactSnapshot(counted(30))
+	assign(t, s.c.command, &command{snapshot: &snapshot, done: stm.NewVar(false)})
+	require.Equal(t, slices.Repeat([]Verdict{TooOld}, 7), inOneRound(t, s, run(tipOf(fork), 7, "replaced by a jump")...))
+}
+
 func TestValidPrefixCompetesWithTheOtherCandidates(t *testing.T) {
 	prefix := run(genesis, 2, "prefix")
 	spoilt := slices.Concat(prefix, run(tipOf(prefix), 2, "bad"))

@@ -131,6 +131,10 @@ func (t *selector[S]) advance(m *move[S], sel *selection[S], passed []chain.Hash
 	t.due = t.c.keeper.due(sel)
 	for _, h := range m.path {
 		t.vol.remove(h)
+		// A long move takes its oldest blocks past the anchor, where result would not find them.
+		if h.tip().BlockNo < sel.Fragment.Anchor().BlockNo {
+			t.fate[h.hash()] = Result{Verdict: e.Verdict}
+		}
 	}
 	for _, hash := range passed {
 		for _, k := range slices.Clone(t.vol.kids[hash]) {
