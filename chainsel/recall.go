@@ -53,7 +53,7 @@ func stateBefore[S any](ctx context.Context, cfg *Config[S], d disk.Chain, n cha
 	if err != nil {
 		return 0, state, err
 	}
-	var rejected error
+	var rejected, unread error
 	for _, s := range all {
 		if s.At.BlockNo > n || s.Err != nil {
 			continue
@@ -62,10 +62,12 @@ func stateBefore[S any](ctx context.Context, cfg *Config[S], d disk.Chain, n cha
 			return s.At.BlockNo, state, err
 		} else if errors.Is(err, ErrRejected) {
 			rejected = err
+		} else if isReadFailure(err) {
+			unread = err
 		}
 	}
 	if d.Base > 0 {
-		return 0, state, cmp.Or(rejected, d.Corrupt("snapshots", fmt.Errorf("none of a block up to %d is of use", n)))
+		return 0, state, cmp.Or(unread, rejected, d.Corrupt("snapshots", fmt.Errorf("none of a block up to %d is of use", n)))
 	}
 	return 0, cfg.Initial, nil
 }

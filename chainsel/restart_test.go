@@ -140,6 +140,55 @@ func TestOpenDeletesUselessSnapshotsAndWritesTheOneThatIsDue(t *testing.T) {
 	require.Equal(t, tipOf(blocks), events.Events()[1].Tip)
 }
 
+func TestFailedReadCondemnsNoSnapshot(t *testing.T) {
+	blocks := counted(4)
+	for _, saved := range [][]int{{3, 2}, {2}} {
+		cfg := begunAt(t, config(store.NewMemory()), blocks[:2])
+		stepped(t, cfg, blocks[2:]...)
+		saveAt(t, cfg, blocks[:saved[0]])
+		mem, decode := cfg.Store.(*store.Memory), cfg.Decode
+		cfg.Decode = func(r io.Reader, after chain.Block) (tallied, error) {
+			state, _ := decode(r, after) // the failure must be noticed without the ledger's help
+			return state, nil
+		}
+		for n := 1; ; n++ {
+			st := &faulty{Store: mem, how: failedRead, left: n}
+			cfg.Store = st
+			err := simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
+				require.Equal(t, stateAfter(blocks), query(ctx, c.Selection).State, n)
+				_ = env.Sleep(ctx, 1) // until the tasks are idle, or one has failed
+			})
+			if st.left > 0 {
+				break
+			}
+			if err != nil {
+				require.ErrorIs(t, err, errBroken, n)
+			}
+			require.NotErrorIs(t, err, disk.ErrCorrupt, n)
+			require.NotErrorIs(t, err, ErrRejected, n)
+			require.Equal(t, saved, snapshotsOf(t, mem), n)
+		}
+	}
+}
+
+func TestRecallOnAPrunedChainTellsWhyNoSnapshotIsOfUse(t *testing.T) {
+	blocks, st := run(genesis, 7, "a"), &faulty{Store: stored(t, 7), how: failedRead}
+	cfg := compact(snapshotsAtEnd(st))
+	saveAt(t, cfg, blocks[:1])
+	open(t, cfg, func(context.Context, *Chain[tallied]) {})
+	s := stepped(t, cfg)
+	assign(t, s.c.base, tipOf(blocks[:1])) // as if pruned since Open
+	for n := 1; n <= 4; n++ {              // the manifests, the header, the body and the chunk
+		st.left = n
+		err := s.recall(t.Context())
+		require.ErrorIs(t, err, errBroken)
+		require.NotErrorIs(t, err, ErrRejected)
+		require.NotErrorIs(t, err, disk.ErrCorrupt)
+	}
+	s.c.cfg.Decode = func(io.Reader, chain.Block) (any, error) { return nil, errBad }
+	require.ErrorIs(t, s.recall(t.Context()), ErrRejected)
+}
+
 func TestEncodedSnapshotOutlastsTheMoveToStates(t *testing.T) {
 	blocks, cfg := counted(3), compact(saving())
 	cfg.Store = begunAt(t, config(store.NewMemory()), blocks).Store

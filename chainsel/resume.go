@@ -1,11 +1,13 @@
 package chainsel
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
@@ -25,6 +27,7 @@ type resumption[S any] struct {
 	cause    error           // why the last of useless could not be used
 	rejected error           // the first such cause that is an ErrRejected
 	useless  []chain.BlockNo // snapshots that could not be
+	unread   error           // the last failure of the store that made Open pass over a snapshot
 }
 
 // resume reads the stored chain and checks it: links, headers, bodies, and what the ledger says; from the newest snapshot that is of use, or all
@@ -42,15 +45,16 @@ func (r *resumption[S]) resume(ctx context.Context) (*selection[S], error) {
 	if sel, err := r.near(ctx); sel != nil || err != nil {
 		return sel, err
 	}
-	if ends.Base > 0 && r.rejected != nil {
-		return nil, r.rejected
+	blameless := cmp.Or(r.unread, r.rejected) // neither says that the stored chain is damaged
+	if ends.Base > 0 && blameless != nil {
+		return nil, blameless
 	}
 	if ends.Base > 0 {
 		return nil, r.disk.Corrupt("snapshots", errors.Join(fmt.Errorf("none is of use, and what is before block %d was never stored or is pruned", ends.Base), r.cause))
 	}
 	sel, err := r.replayAll(ctx, start)
-	if r.rejected != nil && (errors.Is(err, ErrRejected) || errors.Is(err, ledger.ErrHalt)) {
-		err = r.rejected // a ledger need not know the rules of the first blocks
+	if blameless != nil && (errors.Is(err, ErrRejected) || errors.Is(err, ledger.ErrHalt)) {
+		err = blameless // a ledger need not know the rules of the first blocks
 	}
 	return sel, err
 }
@@ -83,10 +87,21 @@ func (r *resumption[S]) near(ctx context.Context) (*selection[S], error) {
 		if r.rejected == nil && errors.Is(err, ErrRejected) {
 			r.rejected = err
 		}
-		r.useless, r.cause = append(r.useless, s.At.BlockNo), err
+		if isReadFailure(err) { // the snapshot may be intact, so it stays for the next Open
+			r.unread = err
+		} else {
+			r.useless, r.cause = append(r.useless, s.At.BlockNo), err
+		}
 		r.cfg.Tracer.Emit(ctx, Event{Snapshot: snapshotUnusable, Block: s.At, Err: err})
 	}
 	return nil, nil
+}
+
+// isReadFailure reports whether a snapshot could not be used only because the store failed, and not
+// because something is damaged, missing or rejected.
+func isReadFailure(err error) bool {
+	findings := []error{disk.ErrCorrupt, disk.ErrSnapshot, store.ErrNotFound, fs.ErrNotExist, ErrRejected}
+	return !slices.ContainsFunc(findings, func(finding error) bool { return errors.Is(err, finding) })
 }
 
 // from reads a snapshot and replays what comes after it. If it is of a block that can still be rolled back, the headers before it are read too.
@@ -127,7 +142,9 @@ func restored[S any](ctx context.Context, cfg *Config[S], d disk.Chain, s disk.S
 		case cfg.Decode == nil:
 			refusal = errors.New("chainsel: Config.Decode is missing")
 		default:
-			state, refusal = cfg.Decode(r, after)
+			watched := &watchedReader{Reader: r}
+			state, refusal = cfg.Decode(watched, after)
+			return watched.failure // or else Restore would read on, and the ledger would get the blame
 		}
 		return nil
 	})
@@ -136,6 +153,20 @@ func restored[S any](ctx context.Context, cfg *Config[S], d disk.Chain, s disk.S
 		return state, fmt.Errorf("%w: the snapshot of block %d: %w", ErrRejected, s.At.BlockNo, refusal)
 	}
 	return state, errors.Join(refusal, err)
+}
+
+// watchedReader remembers a failure of its reader, which Decode need not pass on.
+type watchedReader struct {
+	io.Reader
+	failure error
+}
+
+func (w *watchedReader) Read(p []byte) (int, error) {
+	n, err := w.Reader.Read(p)
+	if err != nil && err != io.EOF {
+		w.failure = err
+	}
+	return n, err
 }
 
 // replayAll adds all stored blocks after sel.
