@@ -210,8 +210,10 @@ func TestEqualChainIsNotBetter(t *testing.T) {
 	require.NoError(t, err)
 	long, err := short.Append(blocks[1].Header)
 	require.NoError(t, err)
-	open(t, cfg, func(_ context.Context, c *Chain[tallied]) {
+	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
 		require.NoError(t, c.CheckHeader(blocks[0].Header))
+		require.Equal(t, NotBetter, add(t, ctx, c, blocks[0], after(genesis, "rival")).Verdict)
+		require.True(t, c.BetterChain(chain.NewFragment(tipOf(blocks)), short), "the tips count, not the fragments' lengths")
 		for i, a := range []chain.Fragment{empty, short, long} {
 			for j, b := range []chain.Fragment{empty, short, long} {
 				require.Equal(t, i > j, c.BetterChain(a, b), "%d against %d blocks", i, j)

@@ -49,7 +49,7 @@ func TestDefaultsAreThoseDocumented(t *testing.T) {
 	require.NoError(t, cfg.complete())
 	require.Equal(t, want, cfg)
 
-	withStates := saving()
+	withStates := compact(saving())
 	withStates.SnapshotEvery = 0
 	c := &Chain[tallied]{stepped(t, withStates).c}
 	require.Equal(t, 16, c.SnapshotEvery())

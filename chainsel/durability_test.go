@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 func TestAcknowledgedStepsSurviveAPowerLoss(t *testing.T) {
@@ -45,6 +46,7 @@ func TestAcknowledgedStepsSurviveAPowerLoss(t *testing.T) {
 			})
 		}))
 		requireSynced(17, 12)
+		cfg.Durability = store.Visible // applies to moves alone
 		_, err = Rewind(ctx, cfg, 11, 13)
 		require.NoError(t, err)
 		requireSynced(13, 2)

@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store"
 )
 
@@ -68,4 +71,39 @@ func TestEventsAndResultsNameTheSelectedTipOnceItIsVisible(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, tipOf(ours), added.stage.Load(ctx).result.Tip)
 	}
+}
+
+// heights is Longest with a reason that names both chains.
+type heights struct{ Longest }
+
+func (heights) Why(better, worse chain.Tip) string {
+	return fmt.Sprint(better.BlockNo, " beats ", worse.BlockNo)
+}
+
+func TestReasonsNameTheBetterChainFirstOrTheVotes(t *testing.T) {
+	ctx, cfg := t.Context(), votedConfig()
+	cfg.Order = heights{}
+	s := stepped(t, cfg, after(genesis, "first"))
+	inOneRound(t, s, run(genesis, 3, "best")...)
+	inOneRound(t, s, run(genesis, 2, "worse")...)
+	s.final = genesis
+	require.NoError(t, s.prefer(ctx, nil))
+	require.Equal(t, "3 beats 1", query(ctx, s.c.Switches)[0].Why)
+	require.Equal(t, "3 beats 2", query(ctx, s.c.Declined)[0].Why)
+	require.Equal(t, whyDirected, query(ctx, s.c.Switches)[1].Why)
+}
+
+func TestAdoptionOfABatchCountsFromItsNewestBlock(t *testing.T) {
+	cfg := config(slowStore())
+	var adoptions []time.Duration
+	cfg.Tracer = func(_ context.Context, e Event) { adoptions = append(adoptions, e.Adoption) }
+	require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, c *Chain[tallied]) {
+		for _, b := range counted(3) { // the last two arrive while the first is written
+			_, err := c.AddBlock(ctx, b)
+			require.NoError(t, err)
+			pause(t, ctx)
+		}
+		require.NoError(t, env.Sleep(ctx, time.Minute))
+	}))
+	require.Equal(t, []time.Duration{time.Second, 2*time.Second - 2*time.Millisecond}, adoptions)
 }

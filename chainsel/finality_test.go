@@ -119,11 +119,14 @@ func TestPreferDoesNotApplyAnInvalidBlockAgain(t *testing.T) {
 }
 
 func TestFinalizedBlockMustBeOnTheStoredChain(t *testing.T) {
-	cfg, b := votedConfig(), new(store.Batch)
-	cfg.Store = stored(t, 3)
-	cfg.disk().Finalize(b, tipOf(run(genesis, 2, "rival")))
-	require.NoError(t, applied(t.Context(), cfg.Store, b, store.Durable))
-	_, err := reopen(cfg)
-	require.ErrorIs(t, err, disk.ErrCorrupt)
-	require.ErrorContains(t, err, "is not on the chain")
+	renumbered := chain.Tip{BlockNo: 1, Point: tipOf(run(genesis, 2, "a")).Point}
+	for _, final := range []chain.Tip{tipOf(run(genesis, 2, "rival")), renumbered} {
+		cfg, b := votedConfig(), new(store.Batch)
+		cfg.Store = stored(t, 3)
+		cfg.disk().Finalize(b, final)
+		require.NoError(t, applied(t.Context(), cfg.Store, b, store.Durable))
+		_, err := reopen(cfg)
+		require.ErrorIs(t, err, disk.ErrCorrupt)
+		require.ErrorContains(t, err, "is not on the chain")
+	}
 }

@@ -130,6 +130,7 @@ func TestJumpLeavesNothingOfTheOldChain(t *testing.T) {
 		at := tipOf(wanted)
 		require.Equal(t, position{at, at, at.BlockNo, stateAfter(wanted)}, positionOf(ctx, c))
 		require.Equal(t, []chain.Tip{at, at}, []chain.Tip{query(ctx, c.Base), query(ctx, c.Snapshot)})
+		require.Equal(t, genesis, c.Oldest())
 		require.False(t, has(ctx, c.db, staged))
 		_, err = c.At(ctx, 3)
 		require.ErrorIs(t, err, ErrNotFound)
@@ -198,4 +199,15 @@ func TestSweepAfterOpenSparesTheChunksOfAJump(t *testing.T) {
 		require.NoError(t, env.Sleep(ctx, time.Minute))
 	}))
 	require.Equal(t, tipOf(blocks), stepped(t, cfg).sel.Tip())
+}
+
+func TestSnapshotThatWaitsForAJumpIsSkipped(t *testing.T) {
+	cfg, wanted := compact(config(slowStore())), counted(9)
+	require.NoError(t, simulate(cfg, func(ctx context.Context, s *registry.Scope, c *Chain[tallied]) {
+		s.Go("jump", func(ctx context.Context) error { return c.Jump(ctx, compactSnapshot(wanted)) })
+		pause(t, ctx)
+		old := &snapshot[any]{tipOf(wanted[:1]), tallied{}, 1}
+		require.NoError(t, databaseOf(c).keeper.keepUnlessPassed(ctx, old))
+		require.Equal(t, tipOf(wanted), query(ctx, c.Snapshot))
+	}))
 }

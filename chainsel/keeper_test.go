@@ -55,6 +55,7 @@ func TestWhichSnapshotsANewOneLeaves(t *testing.T) {
 		"one at the anchor is final":    {stored: []chain.BlockNo{5, 4, 3}, at: 10, anchor: 5, want: []int{10, 5, 4}},
 		"as many as RetainStates need":  {stored: []chain.BlockNo{25, 20, 15}, at: 30, anchor: 30, retainStates: 10, want: []int{30, 25, 20}},
 		"a lower Retain counts":         {stored: []chain.BlockNo{25, 20, 15}, at: 30, anchor: 30, retainStates: 99, retain: 10, want: []int{30, 25, 20}},
+		"the next is one too new":       {stored: []chain.BlockNo{25, 20, 15}, at: 30, anchor: 30, retainStates: 6, want: []int{30, 25, 20}},
 		"the same height again":         {stored: []chain.BlockNo{10, 5}, at: 10, anchor: 10, want: []int{10, 5}},
 		"all that are newer":            {stored: []chain.BlockNo{9, 8, 3}, at: 5, anchor: 5, want: []int{9, 8, 5, 3}},
 		"RetainStates above the anchor": {stored: []chain.BlockNo{9, 8}, at: 10, anchor: 5, retainStates: 3, want: []int{10, 9, 8}},
@@ -109,12 +110,14 @@ func TestLongHistoryIsPrunedInSteps(t *testing.T) {
 	cfg := saving()
 	cfg.Retain = 1
 	s := stepped(t, cfg)
-	first := []chain.Block{blockOf(chain.Fields{BlockNo: pruneMax}, "")} // the only header that pruning reads
-	require.NoError(t, applied(t.Context(), cfg.Store, s.c.disk.Move(0, 0, first, 0), store.Durable))
-	s.sel = newSelection[any](chain.Tip{BlockNo: 3 * pruneMax}, nil)
-	assign(t, s.c.keeper.floor, 2*pruneMax)
-	require.NoError(t, s.prune(t.Context()))
-	require.Equal(t, tipOf(first), query(t.Context(), s.c.Base))
+	s.sel = newSelection[any](chain.Tip{BlockNo: 4 * pruneMax}, nil)
+	assign(t, s.c.keeper.floor, 3*pruneMax)
+	for _, n := range []chain.BlockNo{pruneMax, 2 * pruneMax} {
+		base := []chain.Block{blockOf(chain.Fields{BlockNo: n}, "")} // the only header that pruning reads
+		require.NoError(t, applied(t.Context(), cfg.Store, s.c.disk.Move(0, 0, base, 0), store.Durable))
+		require.NoError(t, s.prune(t.Context()))
+		require.Equal(t, tipOf(base), query(t.Context(), s.c.Base))
+	}
 }
 
 func TestWhenNoSnapshotIsDue(t *testing.T) {
@@ -217,15 +220,22 @@ func TestServedStateIsOpenedAgainOnlyWhileItIsRecent(t *testing.T) {
 	unpin, err := c.keeper.pin(t.Context(), 1)
 	require.NoError(t, err)
 	// Only a state that may be served gets as far as the missing codec.
-	for age, want := range map[chain.BlockNo]string{pruneMax: "Config.Encode is missing", pruneMax + 1: "no snapshot of block 1"} {
-		assign(t, c.sel, newSelection[any](chain.Tip{BlockNo: 1 + age}, nil))
-		_, err := c.OpenSnapshotAt(t.Context(), 1)
-		require.ErrorContains(t, err, want)
+	for retain, limit := range map[int]chain.BlockNo{1: pruneMax, 2 * pruneMax: 2 * pruneMax} {
+		c.cfg.Retain = retain
+		for age, want := range map[chain.BlockNo]string{limit: "Config.Encode is missing", limit + 1: "no snapshot of block 1"} {
+			assign(t, c.sel, newSelection[any](chain.Tip{BlockNo: 1 + age}, nil))
+			_, err := c.OpenSnapshotAt(t.Context(), 1)
+			require.ErrorContains(t, err, want)
+		}
 	}
+	_, err = c.keeper.pin(t.Context(), 0)
+	require.ErrorIs(t, err, ErrNotFound, "just below the floor")
+	_, err = c.keeper.pin(t.Context(), 1)
+	require.NoError(t, err)
 	var reader io.Closer = &exportReader{unpin: unpin}
 	for range 2 {
 		require.NoError(t, reader.Close())
-		require.Empty(t, c.keeper.exports.Load(t.Context()))
+		require.Equal(t, []chain.BlockNo{1}, c.keeper.exports.Load(t.Context()), "the other reader keeps the state")
 	}
 }
 

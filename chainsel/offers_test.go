@@ -199,7 +199,7 @@ func TestOnlyAPassThatCanStayOnOfferQueuesBehindAnother(t *testing.T) {
 	} {
 		withMeasurer(t, func(ctx context.Context, m *measurer, _ func(chain.BlockNo, time.Duration)) {
 			require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
-				m.offers.Set(tx, offersOf(5))
+				m.offers.Set(tx, offersOf(5, 3))
 				m.passes.Set(tx, []pass{c.running})
 				return nil
 			}))
@@ -208,6 +208,7 @@ func TestOnlyAPassThatCanStayOnOfferQueuesBehindAnother(t *testing.T) {
 			_, err := m.length(short, c.next)
 			require.ErrorIs(t, err, context.DeadlineExceeded)
 			require.Equal(t, c.want, len(m.passes.Load(ctx)) == 2, name)
+			require.True(t, m.keeps(ctx, c.running.at.BlockNo), name)
 		})
 	}
 }

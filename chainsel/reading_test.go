@@ -158,14 +158,19 @@ func TestSelectionKeepsItsStatesUnlessTheyCanBeComputed(t *testing.T) {
 }
 
 func TestStatesBeforeTheLastSnapshotAreComputedOnlyForAFork(t *testing.T) {
-	cfg, count, blocks := endedAtEight(t), 0, counted(9)
+	cfg, count, blocks := endedAtEight(t), 0, counted(10)
 	cfg.Ledger = countingLedger{&count}
-	s := stepped(t, cfg, blocks[8])
-	require.Equal(t, 1, count)
+	s := stepped(t, cfg)
+	inOneRound(t, s, blocks[8:]...)
+	require.Equal(t, 2, count)
+	for i, b := range blocks {
+		_, known := s.sel.StateAt(b.Point())
+		require.Equal(t, i >= 7, known, "block %d", i+1)
+	}
 	require.NoError(t, s.recall(t.Context()))
-	for i, b := range blocks[3:] { // from the anchor on
+	for i, b := range blocks[4:] { // from the anchor on
 		state, _ := s.sel.StateAt(b.Point())
-		require.Equal(t, 4+i, state.(tallied).n)
+		require.Equal(t, 5+i, state.(tallied).n)
 	}
 }
 
@@ -206,6 +211,7 @@ func TestJumpBelowTheTipMustStayAboveTheAnchor(t *testing.T) {
 	require.ErrorIs(t, Jump(t.Context(), cfg, snapshotAfter(t, rival[:3])), ErrConflict)
 	require.NoError(t, Jump(t.Context(), cfg, snapshotAfter(t, rival)))
 	require.Equal(t, tipOf(rival), stepped(t, cfg).sel.Tip())
+	require.Equal(t, []int{4}, snapshotsOf(t, cfg.Store.(*store.Memory)), "that of the old tip is gone")
 }
 
 func TestReadThatPruningOvertakesFindsNothing(t *testing.T) {

@@ -93,6 +93,16 @@ func TestOpenTellsWhyNoSavedStateIsOfUse(t *testing.T) {
 	}
 }
 
+func TestDecodeIsBlamedOnlyForAnIntactSnapshot(t *testing.T) {
+	cfg := begunAt(t, config(store.NewMemory()), counted(2))
+	cfg.Decode = func(io.Reader, chain.Block) (tallied, error) { return tallied{}, store.ErrNotFound }
+	_, err := reopen(cfg)
+	require.ErrorIs(t, err, ErrRejected)
+	put(t, cfg.Store.(*store.Memory), cfg.disk().ChunkKey(2, 0), make([]byte, 40))
+	_, err = reopen(cfg)
+	require.ErrorIs(t, err, disk.ErrCorrupt)
+}
+
 func TestOpenTellsWhatTheLedgerRefuses(t *testing.T) {
 	blocks := run(genesis, 9, "a")
 	cfg := compact(config(stored(t, 9)))
@@ -118,13 +128,23 @@ func TestOpenTellsWhatTheLedgerRefuses(t *testing.T) {
 		_, err := reopen(cfg)
 		require.ErrorContains(t, err, "the snapshot of block 4")
 	}
+	cfg.Store = &faulty{Store: cfg.Store, how: failedRead, left: 3} // after the ends and the manifests
+	_, err = reopen(cfg)
+	require.ErrorIs(t, err, errBroken, "the snapshot that was not read may be of use")
 }
 
 func TestOpenDeletesUselessSnapshotsAndWritesTheOneThatIsDue(t *testing.T) {
 	mem, blocks := stored(t, 9), run(genesis, 9, "a")
 	cfg := compact(config(mem))
-	saveAt(t, cfg, blocks[:3])
-	put(t, mem, cfg.disk().ChunkKey(3, 0), []byte("torn"))
+	for n := range chain.BlockNo(2) {
+		saveAt(t, cfg, blocks[:2+n])
+		put(t, mem, cfg.disk().ChunkKey(2+n, 0), []byte("torn"))
+	}
+	refusing := cfg
+	refusing.Store = &faulty{Store: mem, how: refusedWrite, left: 1}
+	require.ErrorIs(t, simulate(refusing, func(ctx context.Context, _ *registry.Scope, _ *Chain[tallied]) {
+		require.Error(t, env.Sleep(ctx, time.Second), "the failed deletion ends the scope")
+	}), errBroken)
 	require.NoError(t, simulate(cfg, func(ctx context.Context, _ *registry.Scope, _ *Chain[tallied]) { pause(t, ctx) }))
 	require.Equal(t, entries(t, stored(t, 9)), entries(t, mem))
 

@@ -77,6 +77,9 @@ func TestValidPrefixCompetesWithTheOtherCandidates(t *testing.T) {
 		require.Equal(t, !wantPrefix, s.sel.Tip() == tipOf(other))
 		require.Same(t, query(t.Context(), func(tx *stm.Tx) error { return s.c.Invalid(tx, spoilt[2].Header.Hash()) }),
 			s.result(spoilt[2]).Err)
+		var descendant *InvalidError
+		require.ErrorAs(t, s.result(spoilt[3]).Err, &descendant)
+		require.Equal(t, tipOf(spoilt), descendant.Block)
 	}
 }
 
@@ -108,6 +111,7 @@ func TestBlocksAreShownAsStoredWhileTheLedgerWorks(t *testing.T) {
 	require.True(t, has(ctx, s.c, b), "in the queue")
 	batch, err := stm.Atomically(ctx, s.take)
 	require.NoError(t, err)
+	require.True(t, has(ctx, s.c, b), "taken from the queue")
 	again, err := s.c.AddBlock(ctx, b)
 	require.NoError(t, err)
 	require.Same(t, added, again, "in the hands of the selection task")
@@ -150,6 +154,7 @@ func TestStopEndsTheValidationOfAFork(t *testing.T) {
 	})
 	s := stepped(t, cfg, blocks[1:]...)
 	require.ErrorIs(t, s.round(ctx, []*Added{newAdded(blocks[0], 0, stage{})}), errDone)
+	require.ErrorIs(t, s.execute(ctx, blocks[2].Header.Hash()), errDone)
 	require.Equal(t, 1, count)
 }
 
@@ -159,6 +164,10 @@ func TestHaltLeavesABlockUnselectedButKept(t *testing.T) {
 	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
 		require.Equal(t, Result{Verdict: Extended, Tip: tipOf(blocks[:2])}, add(t, ctx, c, blocks[2], blocks[1], blocks[0]))
 		require.Equal(t, NotBetter, add(t, ctx, c, blocks[2]).Verdict)
+		require.Equal(t, tipOf(blocks), query(ctx, c.Declined)[0].Block)
+		child := after(tipOf(blocks), "child")
+		add(t, ctx, c, child)
+		require.ErrorIs(t, c.Execute(ctx, child.Header.Hash()), ErrLimit)
 		err := c.Finalize(ctx, blocks[2])
 		require.ErrorIs(t, err, ErrLimit)
 		require.ErrorIs(t, err, ledger.ErrHalt)
@@ -256,12 +265,13 @@ func TestOrderDecidesUnlessCompareHeadersIsSet(t *testing.T) {
 func TestQueueHoldsAQuarterOfTheVolatileBytes(t *testing.T) {
 	cfg, blocks := config(store.NewMemory()), counted(3)
 	cfg.VolatileBytesMax = 4 * (blockBytes(blocks[0]) + blockBytes(blocks[1]))
-	c := stepped(t, cfg).c
+	s := stepped(t, cfg)
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	for i, want := range []error{nil, nil, context.Canceled} { // only a call that waits notices the stop
-		_, err := c.AddBlock(stopped, blocks[i])
+		_, err := s.c.AddBlock(stopped, blocks[i])
 		require.ErrorIs(t, err, want)
+		require.NoError(t, s.show(t.Context(), nil)) // an earlier round goes on, which makes no room
 	}
 }
 

@@ -3,6 +3,7 @@ package chainsel
 import (
 	"context"
 	"io"
+	"slices"
 	"testing"
 	"time"
 
@@ -98,5 +99,17 @@ func TestSelectionWaitsForBlocksAndForASaveThatLags(t *testing.T) {
 		_, err = c.AddBlock(t.Context(), blocks[height])
 		require.NoError(t, err)
 		require.Equal(t, lags, query(t.Context(), waits))
+		assign(t, c.command, new(command))
+		require.False(t, query(t.Context(), waits), "a command waits for no save")
 	}
+}
+
+func TestRolledBackBlockWhoseStateWasForgottenIsAppliedAgain(t *testing.T) {
+	cfg := savingEachBlock()
+	cfg.RetainStates, cfg.CompareHeaders = 10, byLength
+	ours, fork := run(genesis, 4, "ours"), run(genesis, 3, "fork")
+	last := slices.Concat(fork[:2], run(tipOf(fork[:2]), 3, "last"))
+	// The switch back to ours starts from a state of the volatile part, so it recalls none.
+	s := stepped(t, cfg, slices.Concat(ours[:2], fork, ours[2:], last[2:])...)
+	require.Equal(t, stateAfter(last), s.sel.State)
 }

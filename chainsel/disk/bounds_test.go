@@ -20,6 +20,8 @@ func TestRangesOfHeadersAtTheirExtremes(t *testing.T) {
 	_, headers, err := d.After(0, 0)
 	require.NoError(t, err)
 	require.Empty(t, headers)
+	_, err = d.Headers(1, 3)
+	require.ErrorIs(t, err, disk.ErrCorrupt, "only the last one is missing")
 	_, err = d.Headers(1, math.MaxInt64)
 	require.ErrorIs(t, err, disk.ErrCorrupt, "a damaged tip must not size an allocation")
 
@@ -27,6 +29,13 @@ func TestRangesOfHeadersAtTheirExtremes(t *testing.T) {
 	write(d.Store, d.Move(0, 0, []chain.Block{{Header: stranger}}, 0))
 	_, err = d.Headers(1, 2)
 	require.ErrorIs(t, err, chain.ErrNotNext)
+}
+
+func TestFindRefusesTheHashOfABlockWithAnEarlierSlot(t *testing.T) {
+	h := blocks(2)[1].Header
+	_, found, err := storedChain(t).Find(h.Tip(), chain.Point{Slot: h.Slot() - 1, Hash: h.Hash()})
+	require.NoError(t, err)
+	require.False(t, found)
 }
 
 func TestSkipIsLikeReading(t *testing.T) {

@@ -56,6 +56,7 @@ func TestDamagedRecordIsNamed(t *testing.T) {
 		{func(b *store.Batch) { d.End(b, disk.Ends{Anchor: 4, Tip: tip}) }, "not a record"},
 		{func(b *store.Batch) { b.Put([]byte(disk.Prefix+"f"), make([]byte, 49)) }, "the record has 49 bytes"},
 		{func(b *store.Batch) { b.Put(d.Key('v', 2), nil) }, "not the key of a staged body"},
+		{func(b *store.Batch) { b.Put(append(d.Key('v', 2), make([]byte, 33)...), nil) }, "not the key of a staged body"},
 		{func(b *store.Batch) { b.Put(d.Key('h', 2), all[2].Header.Bytes()) }, "it has number 3"},
 		{func(b *store.Batch) { b.Put(d.Key('h', 2), stranger.Bytes()) }, chain.ErrNotNext.Error()},
 	} {
@@ -71,7 +72,7 @@ func TestDamagedRecordIsNamed(t *testing.T) {
 func TestFirstHeaderMustFollowTheGenesis(t *testing.T) {
 	d := storedChain(t)
 	d.Genesis = chain.Hash{1}
-	_, _, err := d.After(0, 3)
+	_, _, err := d.After(0, 1)
 	require.ErrorIs(t, err, disk.ErrCorrupt)
 	require.ErrorIs(t, err, chain.ErrNotNext)
 }
@@ -101,6 +102,7 @@ func TestSnapshotOfAnotherLengthOrNumberIsUnusable(t *testing.T) {
 	for name, e := range map[string]store.Entry{
 		"a longer manifest": {Key: d.Key('m', 2), Value: append(manifest, 0)},
 		"a moved manifest":  {Key: d.Key('m', 3), Value: manifest},
+		"a longer part":     {Key: d.ChunkKey(2, 0), Value: []byte("states")},
 		"a shorter part":    {Key: d.ChunkKey(2, 0), Value: []byte("stat")},
 	} {
 		damaged, b := storedChain(t), new(store.Batch)
