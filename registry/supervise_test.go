@@ -144,7 +144,7 @@ func TestSupervisePermanentAndPanic(t *testing.T) {
 }
 
 func TestSuperviseIsStoppedInItsTurn(t *testing.T) {
-	bothWorlds(t, func(ctx context.Context, t require.TestingT) {
+	bothWorldsInVirtualTime(t, func(ctx context.Context, t require.TestingT) {
 		require.NoError(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			failed := stm.NewVar(false)
 			registry.Supervise(s, "service", registry.Restart{}, never)
