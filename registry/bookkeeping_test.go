@@ -29,6 +29,7 @@ func TestOwnedLooksForGarbageInLinearTime(t *testing.T) {
 		})
 	}
 	require.Less(t, looks, 4*vars)
+	require.Len(t, s.owned.vars, vars, "and drops nothing else")
 }
 
 func TestEntryOfATaskFitsItsDocumentedSize(t *testing.T) {
@@ -100,6 +101,35 @@ func TestWakerIsStartedAndStoppedOnceItPays(t *testing.T) {
 		s.self.endWaker(&s.waker)
 		require.False(t, wantStarted && s.waker.stop(), "the waker was left running")
 	}
+}
+
+// Each waker acts as if it had begun to run just before it is stopped, and takes a second.
+func TestRunStopsEveryWakerAndWaitsForIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		startSlowWaker := func(e *entry, w *waker) {
+			for range wakerAfter {
+				e.waiting()
+			}
+			stop := w.stop
+			w.stop = func() bool {
+				if stop() { // the context has not ended yet
+					time.AfterFunc(time.Second, w.running.Done)
+				}
+				return false
+			}
+		}
+		began := time.Now()
+		require.NoError(t, Run(t.Context(), func(_ context.Context, s *Scope) error {
+			startSlowWaker(&s.self, &s.waker)
+			Fork(s, "fork", func(ctx context.Context) (int, error) {
+				e := entryOf(ctx)
+				startSlowWaker(e, &e.more.Load().waker)
+				return 0, nil
+			})
+			return nil
+		}))
+		require.Equal(t, 2*time.Second, time.Since(began))
+	})
 }
 
 // A goroutine can use a context after its task has ended. Nothing would stop a waker that it started.

@@ -3,6 +3,7 @@ package registry_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -94,13 +95,16 @@ func TestReactionToASignalIsACleanStopUnlessATaskFails(t *testing.T) {
 }
 
 func TestRefusalBesideAFailureKeepsItsTypeAndDeadline(t *testing.T) {
-	expired, cancel := context.WithTimeout(t.Context(), 0)
-	defer cancel()
-	err := registry.Run(expired, func(ctx context.Context, s *registry.Scope) error {
-		return errors.Join(startAfterCancellation(ctx, s), errBoom)
-	})
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.IsType(t, new(registry.ClosedError), err.(interface{ Unwrap() []error }).Unwrap()[0])
+	for _, cause := range []error{nil, errOther, fmt.Errorf("shutdown: %w", context.Canceled)} {
+		expired, cancel := context.WithTimeoutCause(t.Context(), 0, cause)
+		err := registry.Run(expired, func(ctx context.Context, s *registry.Scope) error {
+			return errors.Join(startAfterCancellation(ctx, s), errBoom)
+		})
+		cancel()
+		require.ErrorIs(t, err, context.DeadlineExceeded, "%v", cause)
+		require.NotErrorIs(t, err, context.Canceled, "%v", cause)
+		require.IsType(t, new(registry.ClosedError), err.(interface{ Unwrap() []error }).Unwrap()[0])
+	}
 }
 
 // A nested scope hands on a failure of the scope above, beside an error that no longer matches the cancellation.

@@ -134,6 +134,14 @@ var suspects = []struct {
 		}
 		return until(ctx, a)
 	}},
+	{"a scope below has outlived its grace, with a deaf task", true, func(ctx context.Context, s *registry.Scope) error {
+		a := flagOf(s, "a")
+		_ = registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			s.Go("deaf", func(ctx context.Context) error { return deaf(ctx, a) })
+			return errBoom
+		}, registry.WithGrace(time.Minute))
+		return until(ctx, a)
+	}},
 	{"a release that goes on", false, func(ctx context.Context, s *registry.Scope) error {
 		a := flagOf(s, "a")
 		s.Go("deaf", func(ctx context.Context) error { return deaf(ctx, a) })

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,6 +21,9 @@ func TestDumpShowsEachCauseOnce(t *testing.T) {
 			s.Go("fails", func(ctx context.Context) error { <-ctx.Done(); return errors.New("disk full") })
 			s.Go("panics", func(ctx context.Context) error { <-ctx.Done(); panic("index\ntask fake") })
 			return registry.Run(ctx, func(_ context.Context, inner *registry.Scope) error {
+				inner.Go("deeper", func(ctx context.Context) error {
+					return registry.Run(ctx, func(ctx context.Context, _ *registry.Scope) error { return deafFor(time.Hour, nil)(ctx) })
+				})
 				healthy = registry.Dump(s).String()
 				cancel(errors.New("operator stop"))
 				synctest.Wait()

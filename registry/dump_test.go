@@ -113,6 +113,7 @@ func TestPath(t *testing.T) {
 			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 				require.Equal(t, "root/a", registry.Path(ctx), "an unnamed scope is left out")
 				s.Go("b", func(ctx context.Context) error { require.Equal(t, "root/a/b", registry.Path(ctx)); return nil })
+				s.Go("", func(ctx context.Context) error { require.Equal(t, "root/a", registry.Path(ctx)); return nil })
 				return nil
 			})
 		})

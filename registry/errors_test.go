@@ -117,10 +117,11 @@ func TestSimulatedDeadlockNamesEveryTaskThatRunWaitsFor(t *testing.T) {
 		return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
 			s.Go("reader", never)
 			s.Go("writer", never)
-			return nil
+			return holdUntilClosed(s, doNothing, doNothing)
 		}, registry.WithTracer(events.Tracer()))
 	}).Err
-	require.Len(t, events.Events(), 3, "one opened and two started: the end of a simulation is no failure")
+	require.Len(t, events.Events(), 4, "opened, started twice and acquired: the end of a simulation is no failure")
+	require.NotContains(t, err.Error(), "task resource")
 	for _, want := range []string{"the end of task reader", "the end of task writer", "reader waits for", "writer waits for"} {
 		require.ErrorContains(t, err, want)
 	}

@@ -13,7 +13,7 @@ import (
 
 type handleUse = func(ctx context.Context, s *registry.Scope, h *registry.Handle[*opened]) error
 
-// exploreUses explores a scope with one resource and a task for each use. It counts the runs
+// exploreUses explores a scope with two resources and a task for each use of the older. It counts the runs
 // by their outcome, and the conflicts that were tried in both orders.
 func exploreUses(t *testing.T, uses ...handleUse) (passed, failed, races int) {
 	count := func(r *sim.Report) error {
@@ -27,6 +27,7 @@ func exploreUses(t *testing.T, uses ...handleUse) (passed, failed, races int) {
 	result, err := explore.All(func(ctx context.Context) error {
 		return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
 			h, err := acquire(s, "file")
+			require.NoError(t, holdUntilClosed(s, doNothing, doNothing))
 			for _, use := range uses {
 				s.Go("user", func(ctx context.Context) error { return use(ctx, s, h) })
 			}
@@ -74,7 +75,7 @@ func TestTasksThatAResourceOutlivesDoNotRaceWithItsClosing(t *testing.T) {
 			return nil
 		})
 	}
-	_, failed, races := exploreUses(t, readHandle, readHandle, nested)
+	_, failed, races := exploreUses(t, readHandle, readHandle, nested, nested)
 	require.Zero(t, failed)
 	require.Zero(t, races)
 }

@@ -97,6 +97,9 @@ func TestDeepErrorIsJudgedAnewForAnotherCause(t *testing.T) {
 	for _, cause := range []error{errWhy, errEnough, uncomparable{"a"}, uncomparable{"a"}, errWhy} {
 		require.Equal(t, cause == errWhy, (*outcome)(nil).echoes(err, cause, context.Canceled), "%v", cause)
 	}
+	var reported outcome
+	reported.add(errWhy)
+	require.True(t, reported.echoes(err, errEnough, context.Canceled), "it repeats a failure that is not the cause")
 }
 
 func TestRefusalEchoesOnlyTheCancellationThatCausedIt(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/trace"
 )
 
@@ -44,30 +45,36 @@ func TestReleaseHasTheValuesOfItsScopeAndTheWholeGrace(t *testing.T) {
 }
 
 func TestClosingWaitsForAReleaseThatAnotherTaskHasBegun(t *testing.T) {
-	simulated(t, func(ctx context.Context, t require.TestingT) {
-		var h history
-		require.NoError(t, registry.Run(ctx, func(ctx context.Context, outer *registry.Scope) error {
-			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-				require.NoError(t, holdUntilClosed(s, doNothing, h.closes("older", nil)))
-				slow, err := registry.Acquire(s, "slow", func(context.Context) (int, error) { return 0, nil },
-					func(ctx context.Context, _ int) error {
-						defer h.add("slow")
-						return env.Sleep(ctx, time.Hour)
+	for _, stopped := range []bool{false, true} {
+		simulated(t, func(ctx context.Context, t require.TestingT) {
+			var h history
+			require.NoError(t, registry.Run(ctx, func(ctx context.Context, outer *registry.Scope) error {
+				return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+					require.NoError(t, holdUntilClosed(s, doNothing, h.closes("older", nil)))
+					slow, err := registry.Acquire(s, "slow", func(context.Context) (int, error) { return 0, nil },
+						func(ctx context.Context, _ int) error {
+							defer h.add("slow")
+							return env.Sleep(ctx, time.Hour)
+						})
+					require.NoError(t, err)
+					outer.Go("releasing", slow.Release)
+					outer.Go("observer", func(ctx context.Context) error {
+						require.NoError(t, env.Sleep(ctx, time.Minute))
+						outer.Go("second", slow.Release)
+						require.NoError(t, env.Sleep(ctx, time.Minute))
+						require.Contains(t, registry.Dump(outer).String(), "task second  waits for slow.released")
+						return nil
 					})
-				require.NoError(t, err)
-				outer.Go("releasing", slow.Release)
-				outer.Go("observer", func(ctx context.Context) error {
-					require.NoError(t, env.Sleep(ctx, time.Minute))
-					outer.Go("second", slow.Release)
-					require.NoError(t, env.Sleep(ctx, time.Minute))
-					require.Contains(t, registry.Dump(outer).String(), "task second  waits for slow.released")
+					require.NoError(t, env.Sleep(ctx, time.Second))
+					if stopped {
+						s.Stop()
+					}
 					return nil
 				})
-				return env.Sleep(ctx, time.Second)
-			})
-		}))
-		require.Equal(t, "slow older", h.String())
-	})
+			}))
+			require.Equal(t, "slow older", h.String())
+		})
+	}
 }
 
 func TestRefusedResourceLeavesTheStackAsItIs(t *testing.T) {
@@ -159,6 +166,7 @@ func TestMovedResourceKeepsItsAgeAndIsTheYoungestOfItsNewScope(t *testing.T) {
 	simulated(t, func(ctx context.Context, t require.TestingT) {
 		var h *registry.Handle[*opened]
 		require.NoError(t, registry.Run(ctx, func(ctx context.Context, from *registry.Scope) (err error) {
+			require.NoError(t, env.Sleep(ctx, time.Minute))
 			h, err = acquire(from, "moved")
 			require.NoError(t, err)
 			require.NoError(t, env.Sleep(ctx, time.Hour))
@@ -173,4 +181,41 @@ func TestMovedResourceKeepsItsAgeAndIsTheYoungestOfItsNewScope(t *testing.T) {
 		}, registry.WithName("from")))
 		require.Contains(t, mustPanic[*registry.UseError](t, func() { h.Value() }).Released, "closing of scope from/to,")
 	})
+}
+
+// The resource arrives while Run already waits for a task that only its release can end.
+func TestCancellationReleasesAResourceThatWasMovedInLate(t *testing.T) {
+	bothWorldsInVirtualTime(t, func(ctx context.Context, t require.TestingT) {
+		ctx, cancel := env.WithTimeout(ctx, time.Hour)
+		defer cancel()
+		released := stm.NewVar(false)
+		require.NoError(t, registry.Run(ctx, func(_ context.Context, to *registry.Scope) error {
+			to.Go("reader", func(ctx context.Context) error {
+				require.NoError(t, env.Sleep(ctx, time.Second))
+				moveIn(ctx, t, to, func(ctx context.Context) error { return raise(ctx, released) })
+				return deaf(ctx, released)
+			})
+			return nil
+		}))
+	})
+}
+
+// The scope that the resource came from has ended, which says nothing about its new owner.
+func TestPanicOfAMovedResourceWithACancellationIsNoCleanStop(t *testing.T) {
+	err := registry.Run(t.Context(), func(ctx context.Context, to *registry.Scope) error {
+		moveIn(ctx, t, to, func(context.Context) error { panic(context.Canceled) })
+		return nil
+	})
+	require.ErrorAs(t, err, new(*registry.PanicError))
+	require.NotErrorIs(t, err, context.Canceled)
+}
+
+// moveIn gives to a resource from a scope that then ends.
+func moveIn(ctx context.Context, t require.TestingT, to *registry.Scope, release func(context.Context) error) {
+	require.NoError(t, registry.Run(ctx, func(_ context.Context, from *registry.Scope) error {
+		h, err := registry.Acquire(from, "moved", func(context.Context) (int, error) { return 0, nil },
+			func(ctx context.Context, _ int) error { return release(ctx) })
+		require.NoError(t, err)
+		return h.Move(to)
+	}))
 }

@@ -3,6 +3,7 @@ package registry_test
 import (
 	"context"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +18,7 @@ import (
 func TestTreeAsText(t *testing.T) {
 	tree := registry.Tree{Kind: "scope", State: "cancelled", Deadlock: true, Age: 1234567 * time.Microsecond, Site: "a.go:1",
 		Causes: []string{"first\nline\n", "second"},
-		Below:  []registry.Tree{{Kind: "task", Name: "t", State: "waiting", Waits: []string{"a", "b"}, Site: "b.go:2"}},
+		Below:  []registry.Tree{{Kind: "task", Name: "t", State: "waiting", Waits: []string{"a", "b"}, Site: "b.go:2", Causes: []string{"third"}}},
 	}
 	var text strings.Builder
 	n, err := tree.WriteTo(&text)
@@ -28,7 +29,13 @@ func TestTreeAsText(t *testing.T) {
        | line
   cause: second
   task t  waits for a, b  0s  b.go:2
+    cause: third
 `, text.String())
+	_, closed := io.Pipe()
+	require.NoError(t, closed.Close())
+	n, err = tree.WriteTo(closed)
+	require.ErrorIs(t, err, io.ErrClosedPipe)
+	require.Zero(t, n)
 }
 
 func TestDumpNamesEachWaitOnce(t *testing.T) {
@@ -62,7 +69,10 @@ func TestDumpNamesEachWaitOnce(t *testing.T) {
 
 func TestDumpShowsNamesAndPlacesOldestFirst(t *testing.T) {
 	work, place := func(ctx context.Context) error { return env.Sleep(ctx, time.Hour) }, thisLine()
-	compute, forkPlace := func(ctx context.Context) (int, error) { return 0, work(ctx) }, thisLine()
+	nestLater := func(ctx context.Context) error {
+		return errors.Join(env.Sleep(ctx, time.Second), nested(ctx, 1, unwrapped, work))
+	}
+	compute, forkPlace := func(ctx context.Context) (int, error) { return 0, nestLater(ctx) }, thisLine()
 	simulated(t, func(ctx context.Context, t require.TestingT) {
 		var below []registry.Tree
 		require.NoError(t, registry.Run(ctx, func(host context.Context, outer *registry.Scope) error {
@@ -73,8 +83,9 @@ func TestDumpShowsNamesAndPlacesOldestFirst(t *testing.T) {
 				h, err := acquire(s, "moved")
 				require.NoError(t, errors.Join(err, h.Move(outer)))
 				return registry.Run(host, func(ctx context.Context, _ *registry.Scope) error {
+					err := env.Sleep(ctx, time.Minute)
 					below = registry.Dump(outer).Below
-					return env.Sleep(ctx, time.Second)
+					return err
 				}, registry.WithName("younger"))
 			}, registry.WithName("older"))
 		}))
@@ -86,6 +97,7 @@ func TestDumpShowsNamesAndPlacesOldestFirst(t *testing.T) {
 		require.Regexp(t, place, below[0].Site)
 		require.Regexp(t, place, below[1].Site)
 		require.Regexp(t, forkPlace, below[2].Site)
+		require.Len(t, below[2].Below, 1, "the youngest scope stands below the task that opened it")
 	})
 }
 

@@ -102,7 +102,7 @@ func TestDescriptorsAreNamedByTheirKind(t *testing.T) {
 	require.Equal(t, 3, strings.Count(report, "left behind"), report)
 }
 
-func TestListenerOnIPv6IsNamed(t *testing.T) {
+func TestSocketsOnIPv6AreNamed(t *testing.T) {
 	needsList(t)
 	report := reportOf(t, func() {
 		listener, err := net.Listen("tcp6", "[::1]:0")
@@ -110,8 +110,12 @@ func TestListenerOnIPv6IsNamed(t *testing.T) {
 			t.Skip("the system has no IPv6 loopback")
 		}
 		t.Cleanup(func() { _ = listener.Close() })
+		packets, err := net.ListenPacket("udp6", "[::1]:0")
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = packets.Close() })
 	})
 	require.Contains(t, report, "tcp6 listener on port ")
+	require.Contains(t, report, "udp6 socket on port ")
 }
 
 // excused is the function that TestMain ignores.

@@ -146,10 +146,10 @@ func TestProfilesAreNoLeak(t *testing.T) {
 	dir := t.TempDir()
 	cmd := exec.Command(os.Args[0], "-test.run=^TestProfilesAreNoLeak$", "-test.cpuprofile="+filepath.Join(dir, "cpu.out"),
 		"-test.trace="+filepath.Join(dir, "trace.out"))
-	cmd.Env = append(os.Environ(), "NOLEAKS_LEAK="+filepath.Join(dir, "journal"))
+	cmd.Env = append(os.Environ(), "NOLEAKS_LEAK="+filepath.Join(dir, "trace.out.old"))
 	out, err := cmd.CombinedOutput()
 	require.Error(t, err, string(out))
-	require.Contains(t, string(out), "/journal, descriptor ")
+	require.Contains(t, string(out), "/trace.out.old, descriptor ")
 	require.Contains(t, string(out), "left 1 things behind", "and the profiles are not")
 }
 
