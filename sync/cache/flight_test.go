@@ -3,6 +3,7 @@ package cache
 import (
 	"context"
 	"io"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,6 +65,31 @@ func TestWaiterWithTheMostTimeLeftTakesOver(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Each digit of a program lets a waiter arrive, or the oldest or the newest leave. All have one deadline.
+func TestWaitersThatComeAndGoAgreeWithAList(t *testing.T) {
+	for program := range 3 * 3 * 3 * 3 * 3 * 3 {
+		set := noWaiters()
+		var list []*waiter
+		for rest := program; rest > 0; rest /= 3 {
+			switch last := len(list) - 1; {
+			case last < 0 || rest%3 == 1:
+				var w *waiter
+				set, w = set.with(time.Time{})
+				list = append(list, w)
+			case rest%3 == 0:
+				set, list = set.without(list[0]), list[1:]
+			default:
+				set, list = set.without(list[last]), list[:last]
+			}
+		}
+		for _, w := range slices.Backward(list) {
+			require.Same(t, w, set.successor(), "program %d", program)
+			set = set.without(w)
+		}
+		require.Nil(t, set.successor(), "program %d", program)
 	}
 }
 

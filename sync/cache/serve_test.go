@@ -98,7 +98,9 @@ func TestCallersTakeOverWhenServeEnds(t *testing.T) {
 						return err
 					})
 				}
-				assert.ErrorIs(t, c.Serve(ctx, nil), errServing)
+				for range 2 { // a refusal leaves the first Serve running
+					assert.ErrorIs(t, c.Serve(ctx, nil), errServing)
+				}
 				return err
 			})
 		})

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -30,6 +31,10 @@ func TestBlockedSendMergesWhenItsKeyArrives(t *testing.T) {
 			}()
 			synctest.Wait()
 		}
+		short, stop := context.WithTimeout(ctx, time.Second)
+		defer stop()
+		_, err := m.Send(short, "d")
+		require.ErrorIs(t, err, context.DeadlineExceeded, "one sender of the key gives up, and the others stay")
 		require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { // the mailbox stays full
 			_, _ = m.Take(tx)
 			_, err := m.Put(tx, "d")

@@ -50,8 +50,9 @@ func TestFirstOutcomeOfAPromiseStands(t *testing.T) {
 
 func TestWatchCountsEqualValuesAsNew(t *testing.T) {
 	ctx, w := impatient(t), cell.NewWatch(7)
-	reader, skipper := w.Reader(), w.Reader()
+	reader := w.Reader()
 	for version := uint64(1); version <= 3; version++ {
+		skipper := w.Reader() // behind by all versions
 		inTx(t, func(tx *stm.Tx) {
 			v, got := w.Newest(tx)
 			require.Equal(t, []any{7, version}, []any{v, got})

@@ -61,7 +61,8 @@ func TestIndependentValuesOverlapAndEachRunsOnce(t *testing.T) {
 
 func TestFailureCancelsOnlyItsDependants(t *testing.T) {
 	simtest.Check(t, func(ctx context.Context) error {
-		began, bad := env.Now(ctx), errors.New("disk full")
+		began := env.Now(ctx)
+		bad := []error{errors.New("disk full"), context.Canceled, context.DeadlineExceeded}[env.Choose(ctx, "failure", 3)]
 		var slow *dataflow.Value[int]
 		err := dataflow.Run(ctx, func(ctx context.Context, g *dataflow.Graph) error {
 			slow = dataflow.New(g, "slow", after(time.Hour, nil))
@@ -73,7 +74,7 @@ func TestFailureCancelsOnlyItsDependants(t *testing.T) {
 			assert.Equal(t, time.Second, env.Now(ctx).Sub(began))
 			return nil
 		})
-		assert.EqualError(t, err, "bad: disk full")
+		assert.EqualError(t, err, "bad: "+bad.Error())
 		_, err = slow.Wait(ctx)
 		return err
 	})

@@ -105,6 +105,34 @@ func TestTasksSeeCallerAndOwner(t *testing.T) {
 	})
 }
 
+// slowToSpread is a context whose end takes a second to reach the contexts derived from it.
+type slowToSpread struct{ context.Context }
+
+// Value hides the wrapped context, so that package context calls AfterFunc.
+func (slowToSpread) Value(any) any { return nil }
+
+func (c slowToSpread) AfterFunc(f func()) (stop func() bool) {
+	return context.AfterFunc(c.Context, func() { time.AfterFunc(time.Second, f) })
+}
+
+func TestTasksOfACallerThatHasEndedGetItsErrorAndHaveNotLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		caller, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var cause error
+		require.NoError(t, registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+			_, err := event.Race(slowToSpread{caller}, s.Go, func(ctx context.Context) (int, error) {
+				<-ctx.Done()
+				cause = context.Cause(ctx)
+				return 0, nil
+			})
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+			return nil
+		}))
+		require.Equal(t, context.DeadlineExceeded, cause)
+	})
+}
+
 func TestFirstNRejectsANegativeCount(t *testing.T) {
 	require.ErrorContains(t, errorOf(event.FirstN(t.Context(), nil, -1, sleeps)), "-1 results")
 }

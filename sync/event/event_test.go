@@ -112,7 +112,9 @@ func TestTime(t *testing.T) {
 			require.Equal(t, time.Duration(n+1)*time.Hour, at.Sub(start), "an hour anew each time")
 			require.Equal(t, at, env.Now(ctx))
 		}
-		return nil
+		at, err := event.Sync(ctx, event.At(start))
+		require.Equal(t, start, at, "an instant that has passed is given as it is")
+		return err
 	})
 	require.NoError(t, r.Err)
 	require.Equal(t, 3*time.Hour, r.Elapsed)

@@ -59,6 +59,17 @@ func TestGoChannelsGiveTheSameResultOnEveryPath(t *testing.T) {
 	}
 }
 
+func TestNilInterfacePassesBetweenChoicesOfSeveralGoChannels(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, idle := make(chan error), make(chan error)
+		time.AfterFunc(time.Second, func() { c <- <-c })
+		require.NoError(t, errorOf(event.Sync(t.Context(), event.Choose(event.ToChan(idle, errBoom), event.ToChan(c, nil)))))
+		got, err := event.Sync(t.Context(), event.Choose(event.FromChan(idle), event.FromChan(c)))
+		require.NoError(t, err)
+		require.NoError(t, got)
+	})
+}
+
 func TestFailedTransactionEndsAChoiceWithGoChannelsAndIsUndone(t *testing.T) {
 	for _, after := range []time.Duration{0, time.Second} {
 		synctest.Test(t, func(t *testing.T) {

@@ -127,3 +127,21 @@ func TestBarrierOfOneNeverWaits(t *testing.T) {
 		require.True(t, last)
 	}
 }
+
+func TestBarrierReleasesAWaiterThatHasMissedLaterRounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, results := gate.NewBarrier(2), make(chan error)
+		late := stalled{t.Context(), time.Now().Add(time.Hour)}
+		arrivals := []context.Context{late, t.Context(), t.Context(), t.Context()}
+		for _, ctx := range arrivals {
+			go func() {
+				_, err := b.Await(ctx)
+				results <- err
+			}()
+			synctest.Wait()
+		}
+		for range arrivals {
+			require.NoError(t, <-results)
+		}
+	})
+}

@@ -90,3 +90,29 @@ func TestLimiterWaitsForADeadlineThatComesBeforeItsTokens(t *testing.T) {
 		require.Equal(t, time.Minute, time.Since(start))
 	})
 }
+
+// stalled is the context of a caller that, once it waits, does not run again before an instant.
+type stalled struct {
+	context.Context
+	until time.Time
+}
+
+func (c stalled) Done() <-chan struct{} {
+	_ = env.Sleep(c.Context, time.Until(c.until)) // in virtual time
+	return c.Context.Done()
+}
+
+func TestLimiterSavesOnlyItsBurstWhileTheFirstWaiterIsStalled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, start := gate.NewLimiter(time.Second, 2), time.Now()
+		require.NoError(t, l.Wait(t.Context(), 2))
+		var wg sync.WaitGroup
+		wg.Go(func() { assert.NoError(t, l.Wait(stalled{t.Context(), start.Add(time.Minute + time.Millisecond)}, 1)) })
+		require.NoError(t, env.Sleep(t.Context(), time.Minute))
+		for range 5 {
+			wg.Go(func() { assert.NoError(t, l.Wait(t.Context(), 1)) })
+		}
+		wg.Wait()
+		require.Equal(t, time.Minute+3*time.Second, time.Since(start))
+	})
+}

@@ -109,6 +109,19 @@ func TestStoppedPoolKeepsItsFinishedResults(t *testing.T) {
 	}
 }
 
+func TestStoppedPoolGivesTheCauseThatItsCallLeftOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, io.EOF)
+		defer cancel()
+		p := pipeline.NewPool(pipeline.PoolConfig{Workers: 1}, func(ctx context.Context, _ int) (int, error) {
+			<-ctx.Done()
+			return 0, ctx.Err()
+		})
+		fill(ctx, t, p, 1)
+		require.ErrorIs(t, p.Run(ctx), io.EOF)
+	})
+}
+
 func TestStoppedPoolWithoutValuesDoesNotPassForClosed(t *testing.T) {
 	for _, cause := range []error{io.EOF, prop.ErrClosed, stm.ErrRetry} {
 		ctx, cancel := context.WithCancelCause(t.Context())

@@ -103,6 +103,16 @@ func TestTasksGiveUpSomeWaitsButHideNoError(t *testing.T) {
 	}).Err)
 }
 
+func TestReplayChecksTheLastStepAndFindsASingleValueLeft(t *testing.T) {
+	ctx, k := t.Context(), fifoKit()
+	r := &run{subject: k.subject(ctx, 1), notes: stm.NewVar[*note](nil)}
+	_, err := r.do(ctx, op{kind: put})
+	require.NoError(t, err)
+	require.ErrorContains(t, k.replay(ctx, r), "1 values are left")
+	r.notes.Store(ctx, &note{op{kind: take}, result{value: 1}, r.notes.Load(ctx)})
+	require.ErrorContains(t, k.replay(ctx, r), "step 2, take from 0 gives 1, not 0")
+}
+
 func TestHistoryHasEveryCallWithItsOwnValueAndTimes(t *testing.T) {
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
 		h, err := fifoKit().History(ctx, 3, 20)
