@@ -14,7 +14,11 @@ import (
 // The fixtures say in their want comments what must be reported, and so what must not. A file that gets
 // a fix has a golden one beside it.
 func TestFixtures(t *testing.T) {
-	analysistest.RunWithSuggestedFixes(t, analysistest.TestData(), New(), "rules/...", "kit/...")
+	for _, result := range analysistest.RunWithSuggestedFixes(t, analysistest.TestData(), New(), "rules/...", "kit/...") {
+		for _, d := range result.Diagnostics {
+			require.True(t, strings.HasSuffix(d.Message, "["+d.Category+"]"), "the category of %q is its rule", d.Message)
+		}
+	}
 }
 
 // Each rule has a file of what it reports and, but for excuses, one of what comes close.

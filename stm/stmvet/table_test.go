@@ -25,21 +25,25 @@ const (
 		packages.NeedSyntax | packages.NeedModule
 )
 
-// A line that could be left out without a fixture noticing is one that no fixture tests.
-func TestFixturesNeedEveryLineOfTheTable(t *testing.T) {
+// A name that could be left out without a fixture noticing is one that no fixture tests.
+func TestFixturesNeedEveryNameOfTheTable(t *testing.T) {
 	long.SkipUnlessWide(t)
 	fixtures := load(t, &packages.Config{Mode: withSyntax, Dir: filepath.Join(analysistest.TestData(), "src"), Env: gopath()}, "rules/...")
 	all := findings(t, fixtures, parseTable(table))
 	require.NotEmpty(t, all)
 	var idle []string
-	lines := strings.Split(strings.TrimSpace(table), "\n")
-	for i, l := range lines {
-		without := strings.Join(slices.Delete(slices.Clone(lines), i, i+1), "\n")
-		if l != "" && slices.Equal(all, findings(t, fixtures, parseTable(without))) {
-			idle = append(idle, l)
+	for path, lines := range parseTable(table) {
+		for i, line := range lines {
+			for j, name := range line.names {
+				without := parseTable(table)
+				without[path][i].names = slices.Delete(without[path][i].names, j, j+1)
+				if slices.Equal(all, findings(t, fixtures, without)) {
+					idle = append(idle, path+" "+name)
+				}
+			}
 		}
 	}
-	require.Empty(t, idle, "no fixture needs these lines")
+	require.Empty(t, idle, "no fixture needs these names")
 }
 
 // The table names what there is: a misspelt name, or one that has moved, would be a silent hole.

@@ -4,6 +4,7 @@ package app
 import (
 	"context"
 
+	"kit/internal/seam"
 	"kit/stm"
 	"kit/sync/queue"
 )
@@ -17,4 +18,5 @@ func of(ctx context.Context) session { s, _ := ctx.Value(key{}).(session); retur
 func body(ctx context.Context, tx *stm.Tx, q *queue.Queue[string]) {
 	q.Put(tx, of(ctx).name)
 	_ = q.Send(ctx, "x") // want `Queue.Send in a transaction`
+	seam.From(ctx)       // internal packages may take a context and not wait
 }

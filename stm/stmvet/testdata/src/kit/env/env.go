@@ -26,3 +26,8 @@ func Rand(ctx context.Context) *rand.Rand                  { return nil }
 func Choose(ctx context.Context, label string, n int) int  { return 0 }
 func Fault(ctx context.Context, site string) error         { return nil }
 func WithoutCancel(ctx context.Context) context.Context    { return ctx }
+func AfterFunc(ctx context.Context)                        {}
+func WithTimeout(ctx context.Context)                      {}
+func WithCancel(ctx context.Context)                       {}
+func WithCancelCause(ctx context.Context)                  {}
+func WithFaults(ctx context.Context)                       {}

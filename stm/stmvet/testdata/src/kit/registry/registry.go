@@ -19,3 +19,11 @@ func Fork[T any](s *Scope, name string, f func(ctx context.Context) (T, error)) 
 func (t *Task[T]) Poll(tx *stm.Tx) (value T, err error, done bool) { return }
 func (t *Task[T]) Wait(ctx context.Context) (value T, err error)   { return }
 func Path(ctx context.Context) string                              { return "" }
+
+type Handle struct{}
+
+func Acquire()           {}
+func Supervise()         {}
+func (*Scope) Daemon()   {}
+func (*Handle) Move()    {}
+func (*Handle) Release() {}

@@ -28,6 +28,7 @@ func keep(tx *Tx) *Tx {
 }
 
 func NewVar[T any](x T) *Var[T]                       { return &Var[T]{x} }
+func (v *Var[T]) Init(x T)                            { v.x = x }
 func (v *Var[T]) Get(tx *Tx) T                        { keep(tx); return v.x }
 func (v *Var[T]) Set(tx *Tx, x T)                     { v.x = x }
 func (v *Var[T]) Update(tx *Tx, f func(T) T)          { v.x = f(v.x) }

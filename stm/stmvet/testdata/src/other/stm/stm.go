@@ -4,3 +4,5 @@ package stm
 type Tx struct{}
 
 func Atomically(f func(*Tx)) { f(nil) }
+
+func OrElse(tx *Tx) {}

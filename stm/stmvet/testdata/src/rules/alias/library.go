@@ -3,6 +3,7 @@ package alias
 import (
 	"bytes"
 	"container/heap"
+	"container/list"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -14,7 +15,9 @@ import (
 	"sync/atomic"
 
 	"kit/stm"
+	"kit/stm/compat"
 	"kit/stm/persist"
+	"kit/stm/tmap"
 	"kit/sync/queue"
 )
 
@@ -104,4 +107,79 @@ func handles(tx *stm.Tx, a *stm.Var[*withVar], b *stm.Var[*withAtomic], c *stm.V
 	a.Get(tx).n++
 	b.Get(tx).n++
 	c.Get(tx).inner.n++
+}
+
+func everyFunctionThatWorksInPlace(tx *stm.Tx, v *stm.Var[map[int]int], f *stm.Var[[]float64], q *stm.Var[*list.List]) {
+	l, m, p := numbers.Get(tx), v.Get(tx), pile(numbers.Get(tx))
+	_ = slices.DeleteFunc(l, nil)  // want `changes`
+	_ = slices.Compact(l)          // want `changes`
+	_ = slices.CompactFunc(l, nil) // want `changes`
+	_ = slices.Replace(l, 0, 1)    // want `changes`
+	slices.Sort(l)                 // want `changes`
+	slices.SortFunc(l, nil)        // want `changes`
+	slices.SortStableFunc(l, nil)  // want `changes`
+	sort.Ints(l)                   // want `changes`
+	sort.Float64s(f.Get(tx))       // want `changes`
+	sort.Slice(l, nil)             // want `changes`
+	sort.SliceStable(l, nil)       // want `changes`
+	sort.Stable(sort.IntSlice(l))  // want `changes`
+	maps.Copy(m, m)                // want `changes`
+	maps.DeleteFunc(m, nil)        // want `changes`
+	maps.Insert(m, maps.All(m))    // want `changes`
+	heap.Push(&p, 1)               // want `changes`
+	heap.Pop(&p)                   // want `changes`
+	heap.Fix(&p, 0)                // want `changes`
+	heap.Remove(&p, 0)             // want `changes`
+	q.Get(tx).PushBack(1)          // want `changes`
+}
+
+func keys(tx *stm.Tx, v *stm.Var[map[*job]*job], keyed *tmap.Map[*job, int]) {
+	for j := range maps.Clone(v.Get(tx)) {
+		j.tries++ // want `the write`
+	}
+	for j := range keyed.All(tx) {
+		j.tries++ // want `the write`
+	}
+	for _, j := range maps.Collect(maps.All(v.Get(tx))) {
+		j.tries++ // want `the write`
+	}
+	for j := range maps.Keys(map[*job]*job{{}: state.Get(tx).job}) {
+		j.tries++
+	}
+}
+
+func migrated(tx *compat.Tx, v *compat.Var[[]int]) {
+	v.Get(tx)[0]++ // want `the write`
+}
+
+func spareCapacity(tx *stm.Tx, c bool, array *stm.Var[*[2]int], counters *stm.Var[[]atomic.Int32]) {
+	l := numbers.Get(tx)
+	clipped := slices.Clip(l)
+	_ = append(clipped[1:], 1)
+	_ = append(clipped[:1], 1) // want `the append`
+	_ = append(l[:1:2], 1)     // want `the append`
+	if c {
+		l, clipped = clipped, l
+	}
+	_ = append(l, 1)        // want `the append`
+	_ = append(clipped, 1)  // want `the append`
+	clear(array.Get(tx)[:]) // want `clear changes`
+	counters.Get(tx)[0].Add(1)
+}
+
+// The advice is about the last slice, map or pointer on the way.
+func advice(tx *stm.Tx, v *stm.Var[map[int][]int], rows *stm.Var[[][2]int]) {
+	v.Get(tx)[0][0]++                 // want `slices.Clone`
+	state.Get(tx).byName["a"].tries++ // want `new\(\*p\)`
+	clear(rows.Get(tx)[0][:])         // want `slices.Clone`
+}
+
+// A function of another package may not call its callback, and may replace what it has a pointer to.
+func otherPackages(tx *stm.Tx, v *stm.Var[json.RawMessage], later *stm.Var[func()]) {
+	l, raw := numbers.Get(tx), v.Get(tx)
+	later.Set(tx, func() { l[0]++ })
+	_ = slices.IndexFunc(l, func(int) bool { l = nil; return true })
+	l[0]++ // want `the write`
+	_ = raw.UnmarshalJSON(nil)
+	raw[0]++
 }

@@ -183,3 +183,70 @@ func eitherPart(tx *stm.Tx, c bool) {
 	}
 	b.byName["a"] = nil // want `the write`
 }
+
+func second(_, l []int) { l[0]++ }
+
+func secondOfSeveral(tx *stm.Tx) {
+	a, b := []int{0}, numbers.Get(tx)
+	var c, d = a, b
+	a[0]++
+	b[0]++ // want `the write`
+	c[0]++
+	d[0]++ // want `the write`
+	second(b, a)
+	second(a, b)  // want `second changes`
+	bumpAll(b, a) // want `bumpAll changes`
+}
+
+func orOwn(l []int) []int {
+	if len(l) > 0 {
+		return l
+	}
+	return []int{0}
+}
+
+func fresh(l []int) (result []int) {
+	result[0]++ // nil at every call
+	result = l
+	return
+}
+
+func never([]int) int { panic("never") }
+
+func outer(l []int)  { middle(l) }
+func middle(l []int) { inner(l) }
+func inner(l []int)  { bump(l) }
+
+func resultsAndDepth(tx *stm.Tx) {
+	l := numbers.Get(tx)
+	orOwn(l)[0]++ // want `the write`
+	fresh(l)
+	fresh(l)
+	outer(l)        // want `outer changes`
+	l[never(l)] = 1 // want `the write`
+}
+
+// A Get returns the body's own value only where the Set has certainly run.
+func setOnOnePath(tx *stm.Tx, c bool) {
+	if c {
+		numbers.Set(tx, []int{0})
+	}
+	numbers.Get(tx)[0]++ // want `the write`
+}
+
+func setFurtherDown(tx *stm.Tx, n int) {
+	var l []int
+	for range n {
+		l = numbers.Get(tx)
+		numbers.Set(tx, []int{0})
+	}
+	l[0]++ // want `the write`
+}
+
+func anotherFieldIsNil(tx *stm.Tx) {
+	b := state.Get(tx)
+	if b.extra != nil {
+		b.rows = nil
+	}
+	b.rows[0].tries++ // want `the write`
+}

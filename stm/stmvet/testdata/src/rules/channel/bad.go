@@ -27,3 +27,11 @@ func bad(ctx context.Context, ch chan int, v *stm.Var[int]) {
 		return nil
 	})
 }
+
+type signal chan struct{}
+
+func ofANamedType(tx *stm.Tx, s signal) {
+	for range s { // want `a range over a channel`
+	}
+	(close)(s) // want `a close`
+}

@@ -2,6 +2,7 @@ package escape
 
 import (
 	"context"
+	"time"
 
 	"kit/registry"
 	"kit/stm"
@@ -72,4 +73,21 @@ func noIterators(tx *stm.Tx) (func(func() bool) int, func(func() int), func(func
 	return func(func() bool) int { use(tx); return 0 }, // want `tx is used in a function that is returned`
 		func(func() int) { use(tx) }, // want `tx is used in a function that is returned`
 		func(func()) { use(tx) } // want `tx is used in a function that is returned`
+}
+
+func secondOfSeveral(tx *stm.Tx, v *stm.Var[int]) {
+	var _, declared = 0, func() int { return v.Get(tx) } // want `that is stored`
+	_, hooks[0] = 0, declared
+	keepSecond(0, func() int { return v.Get(tx) }) // want `a function that keeps it`
+}
+
+func keepSecond(_ int, f func() int) { hooks[0] = f }
+
+func indirectly(tx *stm.Tx, f *func()) (*func(), any) {
+	time.AfterFunc(1, func() { use(tx) }) // want `time.AfterFunc` `that is given to another goroutine`
+	hooks[0] = func() int {
+		func() { use(tx) }() // want `that is stored`
+		return 0
+	}
+	return f, &[]*stm.Tx{tx} // want `tx is returned`
 }

@@ -41,3 +41,9 @@ func onLinesThatOpenAndClose(tx *stm.Tx) {
 	) /* want `excuses nothing` */ //stmvet:ok the line ends one
 	fmt.Println("k") // want `fmt.Println`
 }
+
+func onALineThatOnlyOpens(tx *stm.Tx, ch chan int) {
+	select { //stmvet:ok nothing ends on this line
+	default:
+	}
+}

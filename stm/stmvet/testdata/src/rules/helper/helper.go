@@ -52,3 +52,10 @@ func body(tx *stm.Tx, c *cache, l *list[int]) {
 }
 
 func outside(c *cache) { c.look(1) }
+
+func first()  { pure(1); generic(1); second(); pure(2) }
+func second() { os.Remove("x") } //stmvet:ok it counts as used although first has had an effect before
+
+func severalCalls(tx *stm.Tx) {
+	first() // want `first in a transaction comes to time.Sleep .*: wait with tx.Check\(env.Reached`
+}

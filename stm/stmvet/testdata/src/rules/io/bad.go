@@ -25,6 +25,7 @@ import (
 func bad(tx *stm.Tx, f *os.File, conn net.Conn, w http.ResponseWriter, l *slog.Logger, db *sql.DB) error {
 	fmt.Println("x")             // want `fmt.Println in a transaction: do it before or after the transaction, or in tx.OnCommit \[io\]`
 	println("x")                 // want `println in a transaction`
+	print("x")                   // want `print in a transaction`
 	fmt.Fprintln(os.Stderr, "x") // want `fmt.Fprintln`
 	fmt.Fprintf(w, "x")          // want `fmt.Fprintf`
 	io.WriteString(conn, "x")    // want `io.WriteString`

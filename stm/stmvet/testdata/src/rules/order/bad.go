@@ -71,3 +71,19 @@ func sortedTooEarly(groups map[int][]int, ids []int) {
 var collected []int
 
 func collect(id int) { collected = append(collected, id) }
+
+type peers[K comparable] map[K]bool
+
+type log[T any] struct{ all []T }
+
+func (l *log[T]) add(x T) { l.all = append(l.all, x) }
+
+func otherForms(p peers[int], l *log[int]) (n int, ids []int) {
+	for id := range p { // want `an append to ids`
+		n, ids = id, append(ids, id)
+	}
+	for id := range p { // want `l.add \(an append to l.all\)`
+		l.add(id)
+	}
+	return n, ids
+}

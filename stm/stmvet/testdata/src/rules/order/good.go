@@ -77,3 +77,18 @@ func count(tx *Tx, n int) {
 }
 
 func ascending(ids []int) { sort.Ints(ids) }
+
+type path []int
+
+// The receiver is a copy, so the next turn does not see the append.
+func (p path) with(id int) int {
+	p = append(p, id)
+	return len(p)
+}
+
+func longest(p path, servers map[int]*server) (n int) {
+	for id := range servers {
+		n = max(n, p.with(id))
+	}
+	return n
+}

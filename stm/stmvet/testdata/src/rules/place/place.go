@@ -115,3 +115,13 @@ func calledAndStored(tx *stm.Tx) {
 func bodyOfALaterTransaction(tx *stm.Tx) func(*stm.Tx) {
 	return func(*stm.Tx) { fmt.Println() } // want `fmt.Println`
 }
+
+type pointer = *stm.Tx
+
+func byAnAlias(tx pointer) { fmt.Println() } // want `fmt.Println`
+
+// An alternative is a part of the body that has stored it, so the variables of that body are its own.
+func storedAlternative(tx *stm.Tx, alternatives []func(*stm.Tx)) {
+	n := 0
+	alternatives[0] = func(*stm.Tx) { n++ }
+}

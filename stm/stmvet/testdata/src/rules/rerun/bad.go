@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"sync/atomic"
 
@@ -114,3 +115,37 @@ func badStart(ctx context.Context, v *stm.Var[int], m, other map[int]int, b, c *
 }
 
 var declaredLater int
+
+type set map[int]bool
+
+// Each way from a variable to what is written.
+func badPaths(ctx context.Context, v *stm.Var[int], p *int, xs []int, x any, s set, b *strings.Builder) {
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {
+		*p++                           // want `\*p\+\+ counts`
+		xs[1:][0]++                    // want `counts undone runs`
+		x.(*counts).hits++             // want `counts undone runs`
+		os.Args = append(os.Args, "a") // want `the append to os.Args`
+		s[v.Get(tx)] = true            // want `s keeps the keys`
+		fmt.Fprint(b, "x")             // want `fmt.Fprint changes b`
+		_, total = 0, total+1          // want `the new total comes from the old one`
+		total++                        // want `total\+\+ counts`
+		return nil
+	})
+}
+
+func badKeys(ctx context.Context, v *stm.Var[int], m map[int]int, scan func(*int)) {
+	var scanned, counted, ranged int
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {
+		scan(&scanned)
+		counted++ // want `counted\+\+`
+		for ranged = range v.Get(tx) {
+		}
+		m[scanned] = 1 // want `m keeps the keys`
+		m[counted] = 1 // want `m keeps the keys`
+		m[ranged] = 1  // want `m keeps the keys`
+		for k := range v.Get(tx) {
+			m[k] = 1 // want `m keeps the keys`
+		}
+		return nil
+	})
+}

@@ -2,6 +2,7 @@ package rerun
 
 import (
 	"bytes"
+	"container/list"
 	"context"
 	"fmt"
 	"strings"
@@ -122,4 +123,55 @@ func startedAnew(ctx context.Context, v *stm.Var[int], r *result, n *atomic.Int6
 func (c *counts) given(tx *stm.Tx, other, next *counts) {
 	other.hits++
 	c = map[*counts]*counts{}[c]
+}
+
+func startedAnewInAClause(ctx context.Context, v *stm.Var[int], l *list.List, x any, a, b, c, d, e int) {
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {
+		l.Init()
+		l.PushBack(1)
+		for a = 0; a < 3; a++ {
+		}
+		if b = v.Get(tx); b > 0 {
+		}
+		b++
+		switch c = 0; x.(type) {
+		case int:
+			c++
+			d = 0
+			d++
+		}
+		_, e = e, 0
+		e++
+		return nil
+	})
+}
+
+func fieldOfTheSameName(ctx context.Context, v *stm.Var[result]) (count int) {
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {
+		count = v.Get(tx).count
+		return nil
+	})
+	return count
+}
+
+func countersOfRuns(ctx context.Context, stats *struct{ runs int }, tries []int, attempts *int) {
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {
+		stats.runs++
+		tries[0]++
+		*attempts++
+		return nil
+	})
+}
+
+func sameKeyInEveryRun(ctx context.Context, m map[int]int, results []result) {
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {
+		for _, r := range results {
+			count := r.count
+			key := -count
+			m[key] = 1
+		}
+		type local struct{ id int }
+		m[local{id: 1}.id] = 1
+		return nil
+	})
 }

@@ -1,0 +1,5 @@
+package seam
+
+import "context"
+
+func From(ctx context.Context) any { return nil }
