@@ -38,6 +38,23 @@ func TestDebugRemembersABoundedNumberOfVars(t *testing.T) {
 	require.Equal(t, []int{1, 0}, []int{len(d.frozen), len(d.appenders)})
 }
 
+func TestDebugStaysOnUntilEachUserHasStopped(t *testing.T) {
+	defer Debug()()
+	stop := Debug()
+	stop()
+	stop()
+	require.NotNil(t, debugging.Load())
+}
+
+// A hook may change what its transaction has taken out of a Var, so it must not run while others look into that.
+func TestDebugAwaitsInspectionsBeforeTheFirstHook(t *testing.T) {
+	tx := newTx()
+	tx.begin()
+	tx.OnCommit(func() { t.Error("the hook runs first") })
+	(&extraTx{d: new(debugger)}).freeze(tx)
+	tx.after[0]()
+}
+
 // The last user of debug mode counts down first, and then turns the mode off.
 func TestDebugDoesNotJoinASessionThatIsEnding(t *testing.T) {
 	if !debugging.CompareAndSwap(nil, new(debugger)) {
@@ -70,9 +87,12 @@ func TestDebugFollowsPointersUpToItsLimit(t *testing.T) {
 }
 
 func TestDebugNamesOnlyTheVarsInWhichTwoRunsDiffer(t *testing.T) {
-	both, one := &NewVar(0).Label("both").c, &NewVar(0).Label("one").c
-	differs := others(map[*core]bool{both: true, one: true}, map[*core]bool{both: true})
-	require.Equal(t, `["Var one"] and 0 new ones`, differs)
+	both := &NewVar(0).Label("both").c
+	used := map[*core]bool{both: true}
+	for _, label := range []string{"c", "b", "a"} {
+		used[&NewVar(0).Label(label).c] = true
+	}
+	require.Equal(t, `["Var a" "Var b" "Var c"] and 0 new ones`, others(used, map[*core]bool{both: true}))
 }
 
 func TestDebugStillChecksABodyAfterItsWait(t *testing.T) {

@@ -1,6 +1,10 @@
 package stm
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
 	"runtime"
 	"testing"
 
@@ -19,12 +23,43 @@ func TestDebugSaysHowAndWhereTheRuleWasBroken(t *testing.T) {
 		}
 	}
 	reads := func(v *Var[int]) func(*Tx) { return func(tx *Tx) { v.Get(tx) } }
-	committed := NewVar(0)
+	sets := func(v *Var[int], n int) func(*Tx) { return func(tx *Tx) { v.Set(tx, n) } }
+	failsWith := func(first, second error) func(*Tx) error {
+		return func(*Tx) error {
+			first, second = second, first
+			return second
+		}
+	}
+	committed, waitedFor, simulated := NewVar(0), NewVar(0), NewVar(0)
+	waitedFor.c.lock.Store(waitBit)
+	simulated.c.owner.Store(1)
 	provoke(t, committed)
 	for says, program := range map[string]func(){
 		`it reads ["Var (unlabelled)"] and 0 new ones, then [] and 1 new ones`: alternately(reads(committed), reads(NewVar(0))),
 		`it reads [] and 0 new ones, then [] and 1 new ones`:                   alternately(func(*Tx) {}, reads(NewVar(0))),
-		`one run retries, another does not`:                                    alternately(func(*Tx) {}, (*Tx).Retry),
+		`it reads [] and 1 new ones, then ["Var (unlabelled)"] and 0 new ones`: alternately(reads(waitedFor), reads(simulated)),
+		`it sets an unlabelled Var[int] to 1, then to 2`:                       alternately(sets(committed, 1), sets(committed, 2)),
+		`error "*errors.errorString: a", then with "*fmt.wrapError: a"`: func() {
+			_ = Do(bg, failsWith(errors.New("a"), fmt.Errorf("%w", errors.New("a"))))
+		},
+		`two steps; it was run at stm/debug_report_test.go:`: func() { new(Model).Run("", failsWith(nil, errBoom)) },
+		`an append in place has changed the value of Var returned`: func() {
+			v := NewVar(make([]int, 0, 4)).Label("returned")
+			_, _ = Atomically(bg, func(tx *Tx) ([]int, error) { return append(v.Get(tx), 1), errBoom })
+		},
+		`its result is 3, then 4`: func() { // the first two runs are not judged, since they lose
+			runs := 0
+			_, _ = Query(bg, func(tx *Tx) int {
+				committed.Get(tx)
+				runs++
+				if runs == 2 {
+					onItsOwn(func() { provoke(t, committed) })
+					committed.Set(tx, 0)
+				}
+				return runs
+			})
+		},
+		`one run retries, another does not`: alternately(func(*Tx) {}, (*Tx).Retry),
 		`has changed after it was got at stm/debug_report_test.go:`: func() {
 			v := NewVar([]int{1})
 			got, _ := Query(bg, v.Get)
@@ -61,6 +96,43 @@ func TestDebugSaysHowAndWhereTheRuleWasBroken(t *testing.T) {
 	}
 }
 
+func TestDebugNamesBothOfTwoNestedTransactions(t *testing.T) {
+	inner := func(*Tx) error { return Do(bg, add(NewVar(0), 1)) }
+	places := regexp.MustCompile(`go:\d+`).FindAllString(complaint(t, func() { _ = Do(bg, inner) }), -1)
+	require.Len(t, places, 2)
+	require.NotEqual(t, places[0], places[1])
+}
+
+// Another Set of the Var is undone in a transaction that fails, and in the one that reads.
+func TestUndoneSetsHideNoChangeFromDebug(t *testing.T) {
+	v, value := NewVar[[]int](nil), []int{1}
+	undone := func(tx *Tx) error {
+		v.Set(tx, []int{7})
+		return errBoom
+	}
+	require.Contains(t, complaint(t, func() {
+		set(t, v, value)
+		_ = Do(bg, undone)
+		value[0]++
+		_, _ = Query(bg, func(tx *Tx) []int {
+			_ = Try(tx, undone)
+			return v.Get(tx)
+		})
+	}), "has changed after its Set")
+}
+
+func TestDebugLetsTheOnlyAppenderRetry(t *testing.T) {
+	v := NewVar(make([]int, 0, 4))
+	ended, cancel := context.WithCancel(bg)
+	cancel()
+	require.Empty(t, complaint(t, func() {
+		_ = Do(ended, func(tx *Tx) error {
+			v.Set(tx, append(v.Get(tx), 1))
+			return ErrRetry
+		})
+	}))
+}
+
 // Another transaction takes the value out of its Var and changes it, while a run still has it.
 func TestDebugDoesNotJudgeARunWhoseValueHasANewOwner(t *testing.T) {
 	v, runs := NewVar([]int{1}), 0
@@ -87,7 +159,10 @@ func TestDebugLetsAValueChangeWhileItIsOutOfItsVar(t *testing.T) {
 		*value = 2
 		v.Store(bg, value)
 		_, _ = Query(bg, v.Get)
-		_, _ = Query(bg, v.Init(new(3)).Get)
+		v.Store(bg, nil)
+		*value = 3
+		_, _ = Query(bg, v.Init(value).Get)
+		_, _ = Query(bg, v.Init(new(4)).Get)
 	}))
 }
 

@@ -3,6 +3,7 @@ package stm_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,9 +23,11 @@ func TestResultsAreTheSameInEveryMode(t *testing.T) {
 		require.ErrorIs(t, err, errBody)
 		require.Equal(t, 7, n)
 
-		n, err = stm.Atomically(ctx, func(*stm.Tx) (int, error) { return 7, stm.ErrRetry })
-		require.ErrorIs(t, err, context.Canceled)
-		require.Zero(t, n)
+		for _, retry := range []error{stm.ErrRetry, fmt.Errorf("wrapped: %w", stm.ErrRetry)} {
+			n, err = stm.Atomically(ctx, func(*stm.Tx) (int, error) { return 7, retry })
+			require.ErrorIs(t, err, context.Canceled)
+			require.Zero(t, n)
+		}
 		return nil
 	}
 	require.NoError(t, check(t.Context()))

@@ -39,8 +39,9 @@ func settle(ctx context.Context) {
 }
 
 func TestSimulationRecordsWhatEachStepUsedAndWhereItsVarsCameFrom(t *testing.T) {
-	old := NewVar(0).Label("old")
 	report := sim.Run(1, func(ctx context.Context) error {
+		var old *Var[int]
+		onItsOwn(func() { old = NewVar(0).Label("old") })
 		loaded, stored, read := NewVar(0).Label("loaded"), NewVar(0).Label("stored"), NewVar(0).Label("read")
 		loaded.Load(ctx)
 		stored.Store(ctx, 1)
@@ -52,7 +53,10 @@ func TestSimulationRecordsWhatEachStepUsedAndWhereItsVarsCameFrom(t *testing.T) 
 		defer cancel()
 		_ = Do(limited, untilPositive(read))
 		_ = Do(limited, untilPositive(read))
-		return Do(ctx, untilPositive(old))
+		return Do(ctx, func(tx *Tx) error {
+			read.Get(tx)
+			return untilPositive(old)(tx)
+		})
 	}, sim.Record())
 	want := []string{
 		`0s main: reads loaded`,
@@ -62,7 +66,7 @@ func TestSimulationRecordsWhatEachStepUsedAndWhereItsVarsCameFrom(t *testing.T) 
 		`1s timer: writes ctx#\d+ wakes main`,
 		`1s main: reads ctx#\d+ read`,
 		`1s main: reads ctx#\d+ read`,
-		`1s main: reads ctx#\d+ old waits`,
+		`1s main: reads ctx#\d+ read old waits`,
 	}
 	require.Len(t, report.Trace, len(want))
 	for i, line := range report.Trace {
@@ -71,7 +75,7 @@ func TestSimulationRecordsWhatEachStepUsedAndWhereItsVarsCameFrom(t *testing.T) 
 	for _, label := range []string{"loaded", "stored", "read"} {
 		require.Regexp(t, `^created at world_test.go:\d+$`, report.Record.Origins[slices.Index(report.Record.Vars, label)])
 	}
-	require.Regexp(t, `(?s)main waits for old\n.*old first used at world_test.go:\d+`, report.Err)
+	require.Regexp(t, `(?s)main waits for read, old\n.*old first used at world_test.go:\d+`, report.Err)
 }
 
 func TestSimulatedTransactionHasVirtualTimeAndRunsItsHooks(t *testing.T) {
@@ -175,7 +179,7 @@ func (w *overlapping) Contended() bool            { return w.aborts == 0 }
 func (w *overlapping) Overwritten(id uint32) bool { return slices.Contains(w.written, id) }
 func (w *overlapping) Aborted()                   { w.aborts++ }
 
-// Vars 0 and 1 are overwritten, and Var 2 is not.
+// Vars 0 and 1 are overwritten, and Var 2 is not. Var 3 had the number of Var 0 in an earlier simulation.
 func TestSimulatedAttemptIsAbortedWhereProductionWouldAbortIt(t *testing.T) {
 	for _, c := range []struct {
 		reads        []int
@@ -183,6 +187,7 @@ func TestSimulatedAttemptIsAbortedWhereProductionWouldAbortIt(t *testing.T) {
 		result       error
 		aborts, ends int
 	}{
+		{reads: []int{3}, writes: true, aborts: 0, ends: 1},
 		{reads: []int{2}, writes: true, aborts: 0, ends: 1},
 		{reads: []int{0, 2, 0}, aborts: 0, ends: 1},
 		{reads: []int{0}, writes: true, result: errBoom, aborts: 0, ends: 1},
@@ -190,9 +195,10 @@ func TestSimulatedAttemptIsAbortedWhereProductionWouldAbortIt(t *testing.T) {
 		{reads: []int{0, 1}, aborts: 1, ends: 1},
 	} {
 		simulate(t, func(ctx context.Context) {
-			vars, out, ends := []*Var[int]{NewVar(0), NewVar(0), NewVar(0)}, NewVar(0), 0
+			vars, out, ends := []*Var[int]{NewVar(0), NewVar(0), NewVar(0), NewVar(0)}, NewVar(0), 0
 			world := &overlapping{World: seam.From(ctx)}
 			world.written = []uint32{vars[0].c.id(world), vars[1].c.id(world)}
+			vars[3].c.owner.Store(uint64(world.written[0]))
 			err := doUnusual(ctx, world, nil, func(tx *Tx) error {
 				for _, i := range c.reads {
 					vars[i].Get(tx)
@@ -207,6 +213,30 @@ func TestSimulatedAttemptIsAbortedWhereProductionWouldAbortIt(t *testing.T) {
 			require.Equal(t, []int{c.aborts, c.ends}, []int{world.aborts, ends}, "%+v", c)
 		})
 	}
+}
+
+// lagging is a world in which the news of the first write does not reach a waiter.
+type lagging struct {
+	seam.World
+	missed bool
+}
+
+func (w *lagging) Unpark(token *seam.Token) {
+	if w.missed {
+		w.World.Unpark(token)
+	}
+	w.missed = true
+}
+
+func TestSimulatedWaiterThatHasMissedAWriteHearsOfTheNext(t *testing.T) {
+	simulate(t, func(ctx context.Context) {
+		v, world := NewVar(0), &lagging{World: seam.From(ctx)}
+		join := world.Spawn("waiter", func() { _ = doUnusual(context.WithoutCancel(ctx), world, nil, untilPositive(v)) })
+		settle(ctx)
+		v.Store(ctx, 1)
+		v.Store(ctx, 2)
+		join()
+	})
 }
 
 // The first waiter is alone, and so watches the Var itself. The others queue, and the second gives up.

@@ -94,6 +94,21 @@ func TestWaitYieldsOnlyAloneAndWhenItIsDue(t *testing.T) {
 	}
 }
 
+// The Vars have different versions. The last case writes none.
+func TestYieldFindsAWriteOfAnyVarThatWasRead(t *testing.T) {
+	for written := range 3 {
+		p, other := newTokenPool(), NewVar(0)
+		p.some.yields = yieldPolicy{}
+		provoke(t, other)
+		tx := newTx()
+		tx.begin()
+		require.False(t, p.some.Holds(tx))
+		other.Get(tx)
+		provoke(t, []*Var[int]{p.free, other, NewVar(0)}[written])
+		require.Equal(t, written < 2, tx.changedAfterYield(), "Var %d", written)
+	}
+}
+
 func TestYieldInAStreakIsTimedFromAnEarlierOne(t *testing.T) {
 	earlier := time.Unix(1, 0)
 	p := newTokenPool()

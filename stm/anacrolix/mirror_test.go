@@ -126,6 +126,48 @@ func TestBothWaysKeepsSynodsValueIfBothChange(t *testing.T) {
 	})
 }
 
+// An echo would overwrite a newer value. The mirror is held up until the test watches the source.
+func TestMirrorDoesNotCopyAValueBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := stm.NewVar(0), foreign.NewVar(0)
+		watched := []chan struct{}{1: make(chan struct{}), 2: make(chan struct{})}
+		require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+			require.NoError(t, anacrolix.MirrorFunc(ctx, s, ours, theirs, anacrolix.BothWays, func(a, b int) bool {
+				if a != b {
+					<-watched[max(a, b)]
+				}
+				return a == b
+			}))
+			ours.Store(ctx, 1)
+			_, written, _ := stm.Poll(ctx, func(tx *stm.Tx) int {
+				ours.Get(tx)
+				return stm.Retry[int](tx)
+			})
+			defer written.Stop()
+			close(watched[1])
+			synctest.Wait()
+			select {
+			case <-written.C():
+				t.Error("Synod's value has come back")
+			default:
+			}
+
+			foreign.AtomicSet(theirs, 2)
+			runs := 0
+			foreign.Atomically(foreign.VoidOperation(func(tx *foreign.Tx) { // runs again if theirs is written meanwhile
+				theirs.Get(tx)
+				runs++
+				if runs == 1 {
+					close(watched[2])
+					synctest.Wait()
+				}
+			}))
+			require.Equal(t, []int{1, 2}, []int{runs, ours.Load(ctx)})
+			return nil
+		}))
+	})
+}
+
 // Go syntax decides only between values that differ from themselves.
 func TestMirrorCopiesAPointerToAnEqualValue(t *testing.T) {
 	first, second := &[1]int{}, &[1]int{}

@@ -3,6 +3,7 @@ package persist
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"iter"
 	"maps"
 	"slices"
 	"testing"
@@ -129,19 +130,69 @@ func TestSeqRefusesANumberAtItsEndInAnEditToo(t *testing.T) {
 	require.EqualValues(t, 3, e.Hi(), "the refusal has changed nothing")
 }
 
-func TestTrieStopsWhereItsLoopDoes(t *testing.T) {
-	const keys = 100
-	var trie Trie[int, int]
-	for i := range keys {
-		trie = trie.Set(i, i)
-	}
-	for last := 1; last <= keys; last++ {
+// requireStops asserts that all yields nothing more after each of its values, if it is told so.
+func requireStops[K, V any](t *testing.T, all iter.Seq2[K, V], values int) {
+	t.Helper()
+	for last := 1; last <= values; last++ {
 		seen := 0
-		trie.All()(func(int, int) bool {
+		all(func(K, V) bool {
 			seen++
 			return seen < last
 		})
 		require.Equal(t, last, seen)
+	}
+}
+
+// A Sorted of so many keys has three levels.
+func TestIteratorsStopWhereTheirLoopsDo(t *testing.T) {
+	const keys = 400
+	var trie Trie[int, int]
+	var sorted Sorted[int, int]
+	for i := range keys {
+		trie = trie.Set(i, i)
+		sorted = sorted.Set(i, i)
+	}
+	requireStops(t, trie.All(), keys)
+	requireStops(t, sorted.All(), keys)
+	requireStops(t, sorted.Backward(), keys)
+	requireStops(t, denseSeq(keys).All(), keys)
+	requireStops(t, denseSeq(keys).Backward(), keys)
+}
+
+func TestEmptiedMapKeepsItsHashOrItsOrder(t *testing.T) {
+	trie := NewTrie[int, int](func(int) uint64 { return 7 })
+	require.Same(t, trie.hash, trie.Set(1, 1).Delete(1).hash)
+	sorted := NewSorted[int, int](func(a, b int) int { return b - a })
+	require.Same(t, sorted.order, sorted.Set(1, 1).Delete(1).order)
+}
+
+// The keys come and go in orders that leave nodes of many sizes.
+func TestDeleteLeavesEarlierSortedsAsTheyWere(t *testing.T) {
+	const keys = 401
+	var s Sorted[int, int]
+	for i := range keys {
+		s = s.Set(i*37%keys, i)
+	}
+	for i := range keys {
+		next := s.Delete(i * 3 % keys)
+		require.NoError(t, next.Check())
+		_, kept := s.Get(i * 3 % keys)
+		require.True(t, kept)
+		s = next
+	}
+}
+
+// The first leaf runs short beside a neighbour of every size.
+func TestJoinedNodesStayWithinTheirLimit(t *testing.T) {
+	for keys := nodeMost + 1; keys < 2*nodeMost; keys++ {
+		var s Sorted[int, int]
+		for i := range keys {
+			s = s.Set(i, i)
+		}
+		for i := range nodeLeast {
+			s = s.Delete(i)
+			require.NoError(t, s.Check())
+		}
 	}
 }
 
@@ -171,4 +222,5 @@ func TestSortedHasNoOrderForOtherKeys(t *testing.T) {
 	require.Panics(t, func() { readyOrder[bool]() })
 	require.Panics(t, func() { readyOrder[complex64]() })
 	require.Panics(t, func() { readyOrder[[]int]() })
+	require.Panics(t, func() { readyOrder[[]int8]() })
 }

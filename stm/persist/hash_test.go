@@ -67,6 +67,7 @@ func TestReadyWords(t *testing.T) {
 	require.Equal(t, 3, b.Words())
 	require.Equal(t, uint64(0x0102030405060708), b.Word([20]byte{1, 2, 3, 4, 5, 6, 7, 8}, 0))
 	require.Equal(t, uint64(9)<<32, b.Word([20]byte{19: 9}, 2))
+	require.Equal(t, uint64(9)<<56, persist.ReadyHash[[9]byte]().Word([9]byte{8: 9}, 1))
 	require.Equal(t, uint64(5)<<40, persist.ReadyHash[[3]byte]().Word([3]byte{2: 5}, 0))
 
 	s := persist.ReadyHash[name]()
@@ -89,7 +90,7 @@ func TestReadyWords(t *testing.T) {
 }
 
 func TestPortableIntegerHashes(t *testing.T) {
-	for _, n := range []int{math.MinInt32, -1, 0, math.MaxInt32} {
+	for _, n := range []int{math.MinInt, math.MinInt32, -1, 0, math.MaxInt32, math.MaxInt} {
 		require.Equal(t, persist.ReadyHash[int64]().Word(int64(n), 0), persist.ReadyHash[int]().Word(n, 0))
 	}
 }

@@ -60,11 +60,25 @@ func TestDeletedValueIsNotKeptAlive(t *testing.T) {
 	value := new([64]byte)
 	gone := weak.Make(value)
 	seq := Seq[any]{}.Append(nil).Append(value).Delete(1)
+	overwritten := Seq[any]{}.Append(nil).Append(value).Cut(1).Set(0, nil)
 	var sorted SortedEdit[int, any]
-	sorted.Set(0, nil)
-	sorted.Set(1, value)
-	sorted.Delete(1)
+	for i := range nodeMost {
+		sorted.Set(i, nil)
+	}
+	sorted.Set(nodeMost, value) // splits the node
+	sorted.Delete(nodeMost)
 	runtime.GC()
 	require.Nil(t, gone.Value())
-	require.Equal(t, []int{1, 1}, []int{seq.Len(), sorted.Len()})
+	require.Equal(t, []int{1, 1, nodeMost}, []int{seq.Len(), overwritten.Len(), sorted.Len()})
+}
+
+func TestSeqEditAppendsWhereItHasCutOffAHole(t *testing.T) {
+	var e SeqEdit[uint64]
+	for n := range uint64(3) {
+		e.Append(n)
+	}
+	e.Delete(2)
+	e.Cut(2)
+	e.Append(2)
+	requireNumbers(t, []uint64{0, 1, 2}, e.Seq(), "Append")
 }

@@ -276,6 +276,7 @@ func TestSeqHeight(t *testing.T) {
 func TestSeqLimits(t *testing.T) {
 	s := persist.NewSeq[int](10)
 	require.PanicsWithValue(t, "persist: Seq.Set below Lo", func() { s.Set(9, 1) })
+	require.Panics(t, func() { s.Append(1).Append(2).Drop(11).Set(10, 1) })
 	require.Panics(t, func() { s.Set(math.MaxUint64, 1) })
 	require.Panics(t, func() { persist.NewSeq[int](math.MaxUint64) })
 	require.Panics(t, func() {

@@ -236,12 +236,17 @@ func TestSortedHeight(t *testing.T) {
 	}
 }
 
-// ascend checks that keys, given in their order, come in it.
+// ascend checks that keys, given in their order, come in it, and that each is found.
 func ascend[K any](keys ...K) func(t *testing.T) {
 	return func(t *testing.T) {
 		var s persist.Sorted[K, int]
 		for i, k := range slices.Backward(keys) {
 			s = s.Set(k, i)
+		}
+		for i, k := range keys {
+			got, ok := s.Get(k)
+			require.Equal(t, []any{i, true}, []any{got, ok})
+			require.Equal(t, len(keys)-1, s.Set(k, i).Delete(k).Len())
 		}
 		require.Equal(t, len(keys), s.Len())
 		at := 0
@@ -264,7 +269,7 @@ func TestReadyOrder(t *testing.T) {
 	t.Run("uint16", ascend[uint16](0, 255, 256, 1<<15, 1<<16-1))
 	t.Run("uint32", ascend[uint32](0, 255, 256, 1<<31, 1<<32-1))
 	t.Run("uint64", ascend[uint64](0, 255, 256, 1<<63, 1<<64-1))
-	t.Run("float32", ascend(float32(math.Inf(-1)), -1, 0, 0.5, 1))
+	t.Run("float32", ascend(float32(math.NaN()), float32(math.Inf(-1)), -1, 0, 0.5, 1))
 	t.Run("float64", ascend(math.NaN(), math.Inf(-1), -1, 0, 0.5, 1))
 	t.Run("string", ascend("", "a", "aa", "b", "\xff"))
 	t.Run("bytes", ascend([]byte{}, []byte("a"), []byte("aa"), []byte("b")))
