@@ -27,6 +27,7 @@ type printer struct {
 type visit struct {
 	p unsafe.Pointer
 	t reflect.Type
+	n int // the length of a slice: one of another length at the same address is another value
 }
 
 // printLimit bounds the work of debug mode on large values.
@@ -109,8 +110,11 @@ func (p *printer) behind(v reflect.Value) {
 		p.out = append(p.out, 0)
 		return
 	}
-	at := visit{v.UnsafePointer(), v.Type()}
-	if depth, ok := p.path[at]; ok && v.Kind() != reflect.Slice {
+	at := visit{p: v.UnsafePointer(), t: v.Type()}
+	if v.Kind() == reflect.Slice {
+		at.n = v.Len()
+	}
+	if depth, ok := p.path[at]; ok {
 		p.word(uint64(len(p.path) - depth))
 		return
 	}
@@ -121,10 +125,8 @@ func (p *printer) behind(v reflect.Value) {
 	if p.path == nil {
 		p.path = map[visit]int{}
 	}
-	if _, ok := p.path[at]; !ok {
-		p.path[at] = len(p.path)
-		defer delete(p.path, at)
-	}
+	p.path[at] = len(p.path)
+	defer delete(p.path, at)
 	switch v.Kind() {
 	case reflect.Pointer:
 		p.out = append(p.out, 1)

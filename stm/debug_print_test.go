@@ -42,7 +42,7 @@ func differentValues() []any {
 		map[int]int(nil), map[int]int{}, map[int]int{1: 1}, map[int]int{2: 1}, map[int]int{1: 2},
 		[]map[int]bool{{0: false}, {}}, []map[int]bool{{}, {0: false}},
 		wrapper{1}, wrapper{2}, &wrapper{1}, &wrapper{2}, lasso(0), lasso(1), lasso(2), &link{mark: 1},
-		[][]int{shared, shared}, [][]int{shared, shared[:1]}, holdingItsStart(0), holdingItsStart(1),
+		[][]int{shared, shared}, [][]int{shared, shared[:1]}, holdingItsStart(0), holdingItsStart(1), holdingItsStart(2),
 		[]any{strings.Repeat("x", printLimit/2), new(1)}, []any{strings.Repeat("x", printLimit/2), new(2)},
 	}
 }
