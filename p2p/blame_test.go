@@ -127,9 +127,20 @@ func TestReprieve(t *testing.T) {
 
 // A session that is cancelled while the peer is asked blames nobody.
 func TestCancelledWhileProbing(t *testing.T) {
-	ctx, cancel := context.WithCancelCause(context.Background())
-	stream := &probed{failing: failing{read: os.ErrDeadlineExceeded}, during: func() { cancel(errWhy) }}
-	err := ask(start(ctx, table.Initiator, stream), "word")
-	require.ErrorIs(t, err, errWhy)
-	require.Zero(t, kind(err))
+	silent, stalled := failing{read: os.ErrDeadlineExceeded}, failing{write: os.ErrDeadlineExceeded}
+	for name, c := range map[string]struct {
+		failing
+		earlierProbes int
+	}{"a late message": {silent, 0}, "after its last moment": {silent, 1}, "a write": {stalled, 0}} {
+		ctx, cancel := context.WithCancelCause(context.Background())
+		stream := &probed{failing: c.failing, during: func() {
+			if c.earlierProbes == 0 {
+				cancel(errWhy)
+			}
+			c.earlierProbes--
+		}}
+		err := ask(start(ctx, table.Initiator, stream), "word")
+		require.ErrorIs(t, err, errWhy, name)
+		require.Zero(t, kind(err), name)
+	}
 }

@@ -51,6 +51,16 @@ func TestFailedSendEndsTheSource(t *testing.T) {
 	})
 }
 
+func TestSourceWritesOurLastMessageBeforeClose(t *testing.T) {
+	inScope(t, func(ctx context.Context, s *registry.Scope) error {
+		stream := &script{}
+		src := p2p.NewSource(s.Go, start(ctx, table.Initiator, stream), 1)
+		require.NoError(t, src.Send(ctx, &Bye{}))
+		require.Equal(t, p2ptest.FrameOf(&Bye{}), stream.wrote)
+		return src.Close(ctx, 0)
+	})
+}
+
 func TestAfterOurLastMessageASourceEndsAtClose(t *testing.T) {
 	withEchoSource(t, func(ctx context.Context, src *p2p.Source) {
 		require.NoError(t, src.Send(ctx, &Bye{}))
@@ -72,6 +82,9 @@ func TestSourceClosesOnlyOnceItsTaskHasLeftTheSession(t *testing.T) {
 		began := env.Now(ctx)
 		src := p2p.NewSource(s.Go, p2p.NewSession(ctx, p, table.Initiator, conn), 2)
 		require.NoError(t, env.Sleep(ctx, time.Second))
+		short, cancel := env.WithTimeout(ctx, time.Second)
+		defer cancel()
+		require.ErrorIs(t, src.Close(short, 0), context.DeadlineExceeded)
 		_ = src.Close(ctx, 0)
 		require.Equal(t, time.Minute, env.Now(ctx).Sub(began))
 		return nil

@@ -2,6 +2,8 @@ package blockfetch
 
 import (
 	"bytes"
+	"iter"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -90,13 +93,15 @@ func TestOnlyBulkPeersAreAskedWhileFarBehind(t *testing.T) {
 }
 
 func TestOnlyPeersThatHaveABodyAreAsked(t *testing.T) {
-	all := extended(nil, 4, 0, 0)
+	all, large := extended(nil, 4, 0, 0), extended(nil, 1, 512<<10, 0)
 	with := func(rtt time.Duration, anchor int) peerState { return peerState{has: all, rtt: rtt, anchor: anchor} }
 	decisions{
-		"the quickest of three":  {among(with(3*ms, 0), with(ms, 0), with(2*ms, 0)), "ask 1 for 1-4"},
-		"by a trimmed candidate": {situation{ours: all[:2], peers: []peerState{with(2*ms, 0), {has: all[:3], anchor: 2, rtt: ms}}}, "ask 1 for 3-3"},
-		"not below its anchor":   {among(with(2*ms, 0), peerState{has: all[:3], anchor: 2, rtt: ms}), "ask 0 for 1-4"},
-		"nobody else has it":     {among(peerState{has: all, owes: all, asked: time.Minute}, peerState{has: extended(nil, 1, 0, 1)}), "ask 1 for 1-1"},
+		"the quickest of three":     {among(with(3*ms, 0), with(ms, 0), with(2*ms, 0)), "ask 1 for 1-4"},
+		"the quickest reliable":     {among(peerState{has: all, rtt: ms, declined: ms}, with(3*ms, 0), with(2*ms, 0)), "ask 2 for 1-4"},
+		"the quickest for its size": {among(peerState{has: large, rtt: ms}, peerState{has: large, answer: 9 * ms, rate: 1 << 30}), "ask 1 for 1-1"},
+		"by a trimmed candidate":    {situation{ours: all[:2], peers: []peerState{with(2*ms, 0), {has: all[:3], anchor: 2, rtt: ms}}}, "ask 1 for 3-3"},
+		"not below its anchor":      {among(with(2*ms, 0), peerState{has: all[:3], anchor: 2, rtt: ms}), "ask 0 for 1-4"},
+		"nobody else has it":        {among(peerState{has: all, owes: all, asked: time.Minute}, peerState{has: extended(nil, 1, 0, 1)}), "ask 1 for 1-1"},
 	}.check(t)
 }
 
@@ -152,16 +157,19 @@ func TestSlowPeerWaitsForAQuickOne(t *testing.T) {
 	all := extended(nil, 9, 0, 0)
 	slow := peerState{has: all[:8], answer: 200 * ms}
 	quick := peerState{rtt: 24 * ms}
+	large := peerState{has: extended(nil, 1, 512<<10, 0), answer: 300 * ms}
 	decisions{
-		"for a quarter of its time": {among(slow, quick), "spare 0 for 50ms"},
-		"not for one less quick":    {among(slow, peerState{rtt: 25 * ms}), "ask 0 for 1-8"},
-		"not for a busy one":        {among(slow, peerState{rtt: ms, owes: all[8:]}), "ask 0 for 1-8"},
-		"not for a guilty one":      {among(slow, peerState{rtt: ms, guilty: true}), "ask 0 for 1-8"},
-		"not below 200 ms":          {among(peerState{has: all[:8], answer: 199 * ms}, quick), "ask 0 for 1-8"},
-		"not if slow long ago":      {among(peerState{has: all[:8], answer: time.Second, rtt: time.Second, measured: time.Hour}, quick), "ask 0 for 1-8"},
-		"not while far behind":      {among(peerState{has: all, answer: 200 * ms}, quick), "ask 0 for 1-9"},
-		"until its rest ends":       {among(peerState{has: all[:8], answer: 200 * ms, rests: Spared, restLeft: ms}, quick), "wait 1ms"},
-		"once for a tip":            {among(peerState{has: all[:8], answer: 200 * ms, rests: Spared}, quick), "ask 0 for 1-8"},
+		"for a quarter of its time":  {among(slow, quick), "spare 0 for 50ms"},
+		"and of its body's time":     {among(large, peerState{answer: ms, rate: 1 << 30}), "spare 0 for 200ms"},
+		"not for one with less rate": {among(large, quick), "ask 0 for 1-1"},
+		"not for one less quick":     {among(slow, peerState{rtt: 25 * ms}), "ask 0 for 1-8"},
+		"not for a busy one":         {among(slow, peerState{rtt: ms, owes: all[8:]}), "ask 0 for 1-8"},
+		"not for a guilty one":       {among(slow, peerState{rtt: ms, guilty: true}), "ask 0 for 1-8"},
+		"not below 200 ms":           {among(peerState{has: all[:8], answer: 199 * ms}, quick), "ask 0 for 1-8"},
+		"not if slow long ago":       {among(peerState{has: all[:8], answer: time.Second, rtt: time.Second, measured: time.Hour}, quick), "ask 0 for 1-8"},
+		"not while far behind":       {among(peerState{has: all, answer: 200 * ms}, quick), "ask 0 for 1-9"},
+		"until its rest ends":        {among(peerState{has: all[:8], answer: 200 * ms, rests: Spared, restLeft: ms}, quick), "wait 1ms"},
+		"once for a tip":             {among(peerState{has: all[:8], answer: 200 * ms, rests: Spared}, quick), "ask 0 for 1-8"},
 	}.check(t)
 }
 
@@ -232,6 +240,12 @@ func TestPeersGivesEachReason(t *testing.T) {
 	s.set = func(c *Config) { c.BulkPeers = 1 }
 	require.Equal(t, "0: asked (-1ms); 1: has said not to have it (1s); 2: is slow (2s); 3: has an invalid block (0s); "+
 		"4: enough others are busy (0s); 5: no better chain (0s); ", s.query(t, reasons))
+	s = situation{ours: all, peers: []peerState{{}}, set: func(c *Config) {
+		c.Candidates = func(*stm.Tx) iter.Seq2[p2p.PeerID, chain.Fragment] {
+			return maps.All(map[p2p.PeerID]chain.Fragment{"0": {}})
+		}
+	}}
+	require.Equal(t, "0: no better chain (0s); ", s.query(t, reasons), "the zero Tip is not wanted")
 	asked := Peer{ID: "a", Why: Asked, From: all[1].Header.Tip(), To: all[4].Header.Tip(), At: time.Date(2000, 1, 1, 10, 20, 30, 0, time.UTC)}
 	require.Equal(t, "a: asked for #2 to #5 since 10:20:30", asked.String())
 	require.Equal(t, "a: undecided", Peer{ID: "a"}.String())

@@ -31,12 +31,13 @@ func TestLinkAveragesRecentAnswers(t *testing.T) {
 }
 
 // The peer declines once. Then it takes a second for the first body, and two more for the second.
+// Then it declines again.
 func TestSessionRemembersHowItsPeerAnswered(t *testing.T) {
 	all := blocksOf(0, make([]byte, 10), make([]byte, 99_990))
 	requests := 0
 	src := sourceFunc(func(ctx context.Context, yield func(chain.Block, error) bool) {
 		requests++
-		if requests > 1 && yield(all[0], env.Sleep(ctx, time.Second)) {
+		if requests == 2 && yield(all[0], env.Sleep(ctx, time.Second)) {
 			yield(all[1], nil)
 		}
 	})
@@ -66,6 +67,9 @@ func TestSessionRemembersHowItsPeerAnswered(t *testing.T) {
 			require.InEpsilon(t, 50_000, at.link.rate, 0.1)
 			require.Equal(t, 0.25, at.link.doubt)
 			require.Equal(t, Account{Brought: 100_001}, c.account.Load(ctx))
+
+			require.NoError(t, errors.Join(n.offer(ctx, "0", fragment(extended(all, 1, 0, 0))), env.Sleep(ctx, time.Second)))
+			require.False(t, session.at.Load(ctx).last.delivered)
 			return nil
 		}, serving(src))
 		return err

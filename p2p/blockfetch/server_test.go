@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"os"
 	"testing"
 	"time"
 
@@ -78,4 +79,14 @@ func TestServeStopsReadingItsSourceWhenItEnds(t *testing.T) {
 	_, served = requestOnce(t, slow, time.Second)
 	require.ErrorIs(t, served, context.DeadlineExceeded)
 	require.Equal(t, 1, read)
+}
+
+func TestServeWaitsFiveSecondsForThePeersEnd(t *testing.T) {
+	report := sim.Run(1, func(ctx context.Context) error {
+		mine, theirs := p2ptest.Pipe(ctx)
+		_, err := theirs.Write(p2ptest.FrameOf(&MsgClientDone{}))
+		return errors.Join(err, Serve(ctx, p2p.Conn{Stream: mine}, nil))
+	})
+	require.ErrorIs(t, report.Err, os.ErrDeadlineExceeded)
+	require.Equal(t, 5*time.Second, report.Elapsed)
 }

@@ -121,6 +121,15 @@ func TestForkIsFoundWhenAPeerThatWasBehindMovesOn(t *testing.T) {
 	}
 }
 
+func TestForkIsFoundIfThePeersFirstStepIsARollback(t *testing.T) {
+	var got reports
+	cfg := clientOf(newNode(chainUpTo(20).Trim(k)))
+	got.listen(&cfg)
+	follower := &byIdentity{newNode(forkUpTo(0, 16)), stm.NewVar(chainUpTo(3))}
+	during(t, cfg, func(ctx context.Context, c p2p.Conn) error { return Serve(ctx, c, follower) }, sleeping(2*retryDefault+time.Second))
+	require.Len(t, got.forks, 1)
+}
+
 func TestReportsFollowThePeersTip(t *testing.T) {
 	var got reports
 	theirs, cfg := newNode(forkUpTo(0, 30)), clientOf(newNode(chainUpTo(20).Trim(k)))

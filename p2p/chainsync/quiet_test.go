@@ -2,11 +2,15 @@ package chainsync
 
 import (
 	"context"
+	"errors"
+	"os"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/p2ptest"
 	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
@@ -44,4 +48,14 @@ func TestOtherTimeoutIsReported(t *testing.T) {
 	state, reported := untilTimeout(t, func(context.Context, p2p.Conn) error { return nil })
 	require.Equal(t, StateIntersect, state)
 	require.Len(t, reported, 1)
+}
+
+func TestServeWaitsFiveSecondsForThePeersEnd(t *testing.T) {
+	report := sim.Run(1, func(ctx context.Context) error {
+		mine, theirs := p2ptest.Pipe(ctx)
+		_, err := theirs.Write(p2ptest.FrameOf(&MsgDone{}))
+		return errors.Join(err, Serve(ctx, p2p.Conn{Stream: mine}, nil))
+	})
+	require.ErrorIs(t, report.Err, os.ErrDeadlineExceeded)
+	require.Equal(t, 5*time.Second, report.Elapsed)
 }

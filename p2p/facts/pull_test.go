@@ -67,6 +67,7 @@ func TestGrantFollowsTheConfig(t *testing.T) {
 	}{
 		"defaults":            {func(*Config[vote]) {}, MsgGrant{Facts: 4096, Bytes: 8 << 20}},
 		"the smallest window": {func(c *Config[vote]) { c.FactsMax, c.BytesMax = 1, 1 }, MsgGrant{Facts: 1, Bytes: 1}},
+		"nearly the largest":  {func(c *Config[vote]) { c.FactsMax, c.BytesMax = 4095, 8<<20-1 }, MsgGrant{Facts: 4095, Bytes: 8<<20 - 1}},
 		"whole milliseconds":  {patience(2900 * time.Microsecond), MsgGrant{Facts: FactsMax, Bytes: BytesMax, Patience: 2}},
 		"at most a second":    {patience(time.Hour), MsgGrant{Facts: FactsMax, Bytes: BytesMax, Patience: 1000}},
 		"at least none":       {patience(-time.Second), MsgGrant{Facts: FactsMax, Bytes: BytesMax}},
@@ -125,5 +126,21 @@ func TestWindowMayBeUsedToItsLastByte(t *testing.T) {
 	for bytesMax, want := range map[int]error{200: errEnough, 199: ErrUnasked} {
 		_, ended := granting(t, func(c *Config[vote]) { c.BytesMax = bytesMax }, message(2, cast('a', 1, 100), cast('a', 2, 100)))
 		require.ErrorIs(t, ended, want)
+	}
+}
+
+// PROTOCOL.md states the limits of the rules, but not which number each of them reads.
+func TestEachRuleReadsItsOwnField(t *testing.T) {
+	p := Protocol()
+	for want, m := range map[string]table.Message{
+		"len(Filter) is 257": &MsgGrant{Filter: make([]byte, 257), Facts: 1, Bytes: 1},
+		"Facts is 4097":      &MsgGrant{Facts: 4097, Bytes: 1},
+		"Bytes is 0":         &MsgGrant{Facts: 1},
+		"Bytes is 8388609":   &MsgGrant{Facts: 1, Bytes: BytesMax + 1},
+		"Patience is 1001":   &MsgGrant{Facts: 1, Bytes: 1, Patience: 1001},
+		"len(Facts) is 0":    &MsgFacts{Urgency: Normal, Next: 1},
+		"Urgency is 3":       &MsgFacts{Facts: [][]byte{{1}}, Urgency: urgencies},
+	} {
+		require.ErrorContains(t, p.Apply(nil, &p.Messages[m.Tag()], m), want)
 	}
 }

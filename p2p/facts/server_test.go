@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -67,4 +68,14 @@ func TestHowFactsAreSplitIntoMessagesAndWindows(t *testing.T) {
 		}).Err, name)
 		require.Equal(t, c.want, got, name)
 	}
+}
+
+func TestServeWaitsFiveSecondsForThePeersEnd(t *testing.T) {
+	report := sim.Run(1, func(ctx context.Context) error {
+		mine, theirs := p2ptest.Pipe(ctx)
+		_, err := theirs.Write(append(p2ptest.FrameOf(&MsgBegin{}), p2ptest.FrameOf(&MsgDone{})...))
+		return errors.Join(err, Serve(ctx, p2p.Conn{Stream: mine}, nil))
+	})
+	require.ErrorIs(t, report.Err, os.ErrDeadlineExceeded)
+	require.Equal(t, 5*time.Second, report.Elapsed)
 }

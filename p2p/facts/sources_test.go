@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"testing"
@@ -36,9 +37,12 @@ func TestHeldGivesWhatIsStillWorthTelling(t *testing.T) {
 		say(Urgent, "u")
 		say(Normal, "a")
 		say(Normal, "b")
+		say(Bulk, "x")
+		say(Bulk, "y")
 		say(Bulk, "c")
+		require.NoError(t, all.say(ctx, Bulk, Of([]byte("d"))))
 		require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
-			late.pool.Forget(tx, func(fact []byte) bool { return fact[0] == 'u' || fact[0] == 'a' })
+			late.pool.Forget(tx, func(fact []byte) bool { return bytes.ContainsAny(fact, "uaxy") })
 			return nil
 		}))
 		given := func() string {
@@ -51,6 +55,8 @@ func TestHeldGivesWhatIsStillWorthTelling(t *testing.T) {
 		defer cancel()
 		require.ErrorIs(t, held.Run(running), context.DeadlineExceeded)
 		require.Equal(t, "ubc", given())
+		require.NoError(t, late.say(ctx, Bulk, Of([]byte("d"))))
+		require.Equal(t, "ubcd", given(), "it has been held back already")
 		return nil
 	}).Err)
 }

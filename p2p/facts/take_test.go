@@ -17,7 +17,7 @@ import (
 // Take has no room for longer than a lease, so a second session verifies the same fact. Whichever
 // of the two goes first, the other must find that the fact is no longer new.
 func TestFactIsTakenOnceAfterALeaseExpires(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range uint64(16) {
 		require.NoError(t, sim.Run(seed, func(ctx context.Context) error {
 			theirs, ours, room := newNode(ctx, Limits{}), newNode(ctx, Limits{}), stm.NewVar(false)
 			require.NoError(t, theirs.say(ctx, Urgent, cast(1, 1, 0)))
@@ -29,6 +29,7 @@ func TestFactIsTakenOnceAfterALeaseExpires(t *testing.T) {
 				return take(tx, b)
 			}
 			wire := pair{client(cfg), from(theirs.pool)}
+			wire.client.late.Store(ctx, seed/8) // it may have happened before
 			_, err := pulling(ctx, func(ctx context.Context) error {
 				require.NoError(t, env.Sleep(ctx, leaseFor*3/2))
 				require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { room.Set(tx, true); return nil }))

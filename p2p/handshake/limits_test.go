@@ -6,12 +6,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/p2ptest"
+	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 )
@@ -112,4 +114,30 @@ func TestAcceptedKeepsOtherPeersAndUndoesAFailedTransaction(t *testing.T) {
 		require.Equal(t, end != nil, ok)
 	}
 	require.Equal(t, map[p2p.PeerID]uint16{"other": 2}, set.peers.Load(ctx))
+}
+
+func TestEachSideWaitsFiveSecondsForThePeersEnd(t *testing.T) {
+	cfg := config("n", "g", 1)
+	for received, side := range map[table.Message]func(context.Context, p2p.Conn, Config) (uint16, error){
+		&MsgAccept{Version: 1}: Propose,
+		&MsgPropose{Network: cfg.Network, Genesis: cfg.Genesis, Versions: cfg.Versions}: Answer,
+	} {
+		report := sim.Run(1, func(ctx context.Context) error {
+			mine, theirs := p2ptest.Pipe(ctx)
+			_, err := theirs.Write(p2ptest.FrameOf(received))
+			require.NoError(t, err)
+			_, err = side(ctx, p2p.Conn{Stream: mine}, cfg)
+			return err
+		})
+		require.ErrorIs(t, report.Err, os.ErrDeadlineExceeded)
+		require.Equal(t, 5*time.Second, report.Elapsed)
+	}
+}
+
+func TestAcceptedHasThePeersLatestVersion(t *testing.T) {
+	accepted := NewAccepted()
+	for _, version := range []uint16{2, 1, 3} {
+		accepted.add(t.Context(), "a", version)
+		require.Equal(t, version, accepted.peers.Load(t.Context())["a"])
+	}
 }

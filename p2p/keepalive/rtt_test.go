@@ -51,3 +51,11 @@ func TestRTTIsTheNewestMeasurementAndCookiesDiffer(t *testing.T) {
 		})
 	}).Err)
 }
+
+func TestEveryBitOfACookieCounts(t *testing.T) {
+	p, values := Protocol(), make([]uint64, 1)
+	require.NoError(t, p.Apply(values, &p.Messages[0], &MsgPing{}))
+	for bit := range 16 {
+		require.Error(t, p.Apply(values, &p.Messages[1], &MsgPong{Cookie: 1 << bit}), bit)
+	}
+}

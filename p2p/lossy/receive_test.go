@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/p2ptest"
+	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/topic"
@@ -41,4 +43,26 @@ func TestErrorOfTakeEndsTheSession(t *testing.T) {
 		require.ErrorAs(t, err, new(*p2p.ResetError))
 		return nil
 	}).Err)
+}
+
+func TestServeWaitsFiveSecondsForThePeersEnd(t *testing.T) {
+	report := sim.Run(1, func(ctx context.Context) error {
+		mine, theirs := p2ptest.Pipe(ctx)
+		_, err := theirs.Write(p2ptest.FrameOf(&MsgDone{}))
+		return errors.Join(err, Serve(ctx, p2p.Conn{Stream: mine}, nil))
+	})
+	require.ErrorIs(t, report.Err, os.ErrDeadlineExceeded)
+	require.Equal(t, 5*time.Second, report.Elapsed)
+}
+
+// PROTOCOL.md states the limits of the rules, but not which number each of them reads.
+func TestEachRuleReadsItsOwnField(t *testing.T) {
+	p := Protocol()
+	for want, m := range map[string]table.Message{
+		"Credits is 4097":      &MsgGrant{Credits: CreditsMax + 1},
+		"len(Body) is 65537":   &MsgMessage{Body: make([]byte, BytesMax+1)},
+		"Missed is 2147483648": &MsgMessage{Missed: 1 << 31},
+	} {
+		require.ErrorContains(t, p.Apply([]uint64{1}, &p.Messages[m.Tag()], m), want)
+	}
 }

@@ -86,6 +86,14 @@ func TestMessagesShareOneStreamAndLongOnesGoInParts(t *testing.T) {
 	})
 }
 
+func TestIgnoredMessageIsReportedWithItsSender(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.start()
+		r.open(machine.ProtocolID(r.config.Name), p2ptest.Frame(0, []byte("bad")...))
+		r.reported("b", "broke")
+	})
+}
+
 func TestMessageToItselfIsACopy(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.start()

@@ -7,21 +7,22 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p/machine"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/store"
 )
 
-// journal is a store that only notes its batches. Those that hold something fail with err.
+// journal is a store that only notes its batches. Those that hold something fail with err, and empty ones with syncErr.
 type journal struct {
 	store.Store
-	note func(size int, d store.Durability)
-	err  error
+	note         func(size int, d store.Durability)
+	err, syncErr error
 }
 
 func (j journal) Apply(_ context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
 	j.note(b.Len(), d)
 	if b.Len() == 0 {
-		return store.DoneTicket(nil), b.Err()
+		return store.DoneTicket(j.syncErr), b.Err()
 	}
 	return store.DoneTicket(j.err), nil
 }
@@ -63,6 +64,7 @@ func TestFailedOutputEndsRunAndItsLaterPartsNeverHappen(t *testing.T) {
 		out   machine.Output
 	}{
 		{"machine: write: broke", failing, machine.Output{Writes: batchOf("k"), Messages: toStranger, Then: never}},
+		{"machine: write: broke", journal{note: failing.note, syncErr: errBroke}, machine.Output{Then: never}},
 		{"key of 0 bytes", failing, machine.Output{Writes: batchOf(""), Messages: toStranger, Then: never}},
 		{"Config.Store is nil", nil, machine.Output{Writes: batchOf("k"), Messages: toStranger, Then: never}},
 		{"MessageBytesMax is 4194304", nil, machine.Output{Messages: []machine.Message{{To: "b", Body: make([]byte, 4<<20+1)}}, Then: never}},
@@ -131,6 +133,17 @@ func TestDoNeverRunsItsFunctionAfterItHasReturned(t *testing.T) {
 		})
 		r.ErrorIs(err, context.DeadlineExceeded)
 		r.True(finished)
+	})
+}
+
+func TestDoReturnsIfItsFunctionPanics(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.ErrorAs(registry.Run(r.ctx, func(_ context.Context, s *registry.Scope) error {
+			r.scope = s
+			r.start()
+			r.Equal(machine.ErrStopped, r.runner.Do(r.ctx, func() error { panic(errBroke) }))
+			return nil
+		}), new(*registry.PanicError))
 	})
 }
 

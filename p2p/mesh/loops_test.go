@@ -45,6 +45,10 @@ func TestKeepConnectedDialsOncePerConnectionAndNeverItself(t *testing.T) {
 		defer cancel()
 		w.NoError(mesh.KeepConnected(short, a, "a", note))
 		w.NoError(mesh.KeepConnected(short, a, "/ip4/127.0.0.1/tcp/1/p2p/a", note))
+		for _, other := range []string{"ab", "ba", "/p2p/ab", "/p2p/ba", "/p2p/a/p2p-circuit/p2p/b"} {
+			ctx, cancel := env.WithCancel(w.ctx)
+			w.ErrorIs(mesh.KeepConnected(ctx, a, other, func(p2p.PeerID, error) { cancel() }), context.Canceled, other)
+		}
 		w.scope.Go("dial", func(ctx context.Context) error { return mesh.KeepConnected(ctx, a, "b", note) })
 		w.settle()
 		w.NoError(w.net.Cut(w.ctx, "a", "b"))
@@ -141,5 +145,28 @@ func TestForEachRunsOneTaskPerKeyUntilOneFails(t *testing.T) {
 			return env.Sleep(ctx, time.Hour)
 		}), errBroke)
 		w.Equal(map[string]int{"a": 1, "b": 2, "c": 1}, started)
+	})
+}
+
+// The first task of "a" outlasts its cancellation, and the list changes in other ways meanwhile.
+func TestForEachStartsAReturnedKeyOnlyAfterItsOldTask(t *testing.T) {
+	simulate(t, func(w world) {
+		list, began := stm.NewVar([]string{"a"}), env.Now(w.ctx)
+		var starts []time.Duration
+		w.scope.Go("each", func(ctx context.Context) error {
+			return mesh.ForEach(ctx, list.Get, func(ctx context.Context, key string) error {
+				if key != "a" {
+					return nil
+				}
+				starts = append(starts, env.Now(ctx).Sub(began))
+				return env.Sleep(env.WithoutCancel(ctx), 10*time.Second)
+			})
+		})
+		for _, keys := range [][]string{{}, {"b"}, {"a", "b"}, {"a", "c"}} {
+			w.NoError(env.Sleep(w.ctx, time.Second))
+			list.Store(w.ctx, keys)
+		}
+		w.settle()
+		w.Equal([]time.Duration{0, 10 * time.Second}, starts)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/mesh"
+	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/trace"
@@ -110,11 +111,13 @@ func TestWithoutScoresAViolationOnlyDisconnects(t *testing.T) {
 		w.scope.Go("a", func(ctx context.Context) error { return mesh.Run(ctx, config) })
 		w.run("b", mesh.Config{Sessions: b.sessions("x"), Dial: []string{"a"}})
 		w.settle()
-		violation := &p2p.Violation{Peer: "b", Protocol: "x", Kind: p2p.Garbage}
-		a.last.Report(w.ctx, violation)
-		w.settle()
-		w.Equal([]int{1, 2}, []int{a.open, a.total})
-		w.Equal(mesh.Failed{Peer: "b", Protocol: "x", Err: violation}, failed.Events()[0])
+		for i, kind := range []p2p.ViolationKind{p2p.Garbage, p2p.Timeout, p2p.Invalid} {
+			violation, earlier := &p2p.Violation{Peer: "b", Protocol: "x", Kind: kind}, len(failed.Events())
+			a.last.Report(w.ctx, violation)
+			w.settle()
+			w.Equal([]int{1, 2 + i}, []int{a.open, a.total}, kind)
+			w.Equal(mesh.Failed{Peer: "b", Protocol: "x", Err: violation}, failed.Events()[earlier])
+		}
 	})
 }
 
@@ -161,5 +164,25 @@ func TestFurtherSessionsAlwaysReplaceTheOldest(t *testing.T) {
 			}
 		}
 		w.Equal([]int{14, 16, 17}, open, "the last two of x, and the last of y")
+	})
+}
+
+// sharing is a network that returns its own list of peers, and no copy.
+type sharing struct {
+	mesh.Network
+	peers []p2p.PeerID
+}
+
+func (n sharing) Connected(*stm.Tx) []p2p.PeerID { return n.peers }
+
+func TestRunLeavesTheNetworksListOfPeersAlone(t *testing.T) {
+	simulate(t, func(w world) {
+		network, scores := sharing{w.join("a"), []p2p.PeerID{"b", "c"}}, peers.NewLedger(peers.Config{})
+		scores.Penalise(w.ctx, "b", peers.Disagreement)
+		w.scope.Go("a", func(ctx context.Context) error {
+			return mesh.Run(ctx, mesh.Config{Network: network, Sessions: new(counter).sessions("x"), Scores: scores})
+		})
+		w.settle()
+		w.Equal([]p2p.PeerID{"b", "c"}, network.peers)
 	})
 }

@@ -2,6 +2,7 @@ package mesh_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/sim/simnet"
+	"github.com/synodkit/synod/stm"
 )
 
 // negotiating is a network whose peers lack every protocol until supported is set.
@@ -109,5 +111,45 @@ func TestSessionOfAnotherPeerEndsNoPause(t *testing.T) {
 		w.run("c", mesh.Config{Sessions: new(counter).sessions("x"), Dial: []string{"a"}})
 		w.settle()
 		w.Equal(1, attempts["b"])
+	})
+}
+
+// The peer opens a session while its refusal of version 2 travels. Version 1 is then started again and again.
+func TestAttemptOfAnotherProtocolBringsNoPauseBack(t *testing.T) {
+	simulate(t, func(w world) {
+		attempts := 0
+		sessions := append(new(counter).sessions("x"), new(counter).sessions("x")...)
+		sessions[0].Start = func(context.Context, p2p.Conn) error { return nil }
+		sessions[1].Protocol.Version = 2
+		sessions[1].Start = func(ctx context.Context, _ p2p.Conn) error {
+			attempts++
+			return errors.Join(p2p.ErrProtocol, env.Sleep(ctx, 5*time.Second))
+		}
+		w.run("a", mesh.Config{Sessions: sessions, UnsupportedPause: time.Hour})
+		b := w.join("b")
+		_, err := b.Connect(w.ctx, "a")
+		w.NoError(errors.Join(err, env.Sleep(w.ctx, time.Second)))
+		w.scope.Go("b", func(ctx context.Context) error {
+			return mesh.Run(ctx, mesh.Config{Network: b, Sessions: new(counter).sessions("x")})
+		})
+		w.settle()
+		w.Equal(2, attempts)
+	})
+}
+
+func TestPeerThatLeavesDuringAPauseIsForgotten(t *testing.T) {
+	simulate(t, func(w world) {
+		a := &negotiating{Node: w.join("a")}
+		run, silent := mesh.StartWithAll(mesh.Config{Network: a, Sessions: new(counter).sessions("x"), UnsupportedPause: time.Hour})
+		w.scope.Go("a", run)
+		_, err := w.join("b").Connect(w.ctx, "a")
+		w.NoError(err)
+		for _, want := range []int{1, 0} {
+			w.settle()
+			count, err := stm.Query(w.ctx, silent)
+			w.NoError(err)
+			w.Equal(want, count)
+			a.Disconnect("b", p2p.CodeShutdown)
+		}
 	})
 }

@@ -29,13 +29,23 @@ func TestAskerBlamesAWrongAnswerButNotItsOwnKind(t *testing.T) {
 	require.ErrorContains(t, err, "AnswerBytes 0")
 }
 
-func TestAskerWaitsFiveSecondsForThePeersEnd(t *testing.T) {
-	report := sim.Run(1, func(ctx context.Context) error {
-		mine, _ := p2ptest.Pipe(ctx)
-		return balances.Start(ctx, p2p.Conn{Stream: mine}).Close()
-	})
-	require.ErrorIs(t, report.Err, os.ErrDeadlineExceeded)
-	require.Equal(t, 5*time.Second, report.Elapsed)
+func TestEachSideWaitsFiveSecondsForThePeersEnd(t *testing.T) {
+	for name, side := range map[string]func(ctx context.Context, mine, theirs p2p.Stream) error{
+		"Close": func(ctx context.Context, mine, _ p2p.Stream) error {
+			return balances.Start(ctx, p2p.Conn{Stream: mine}).Close()
+		},
+		"Serve": func(ctx context.Context, mine, theirs p2p.Stream) error {
+			_, err := theirs.Write(p2ptest.FrameOf(new(done)))
+			return errors.Join(err, balances.Serve(ctx, p2p.Conn{Stream: mine}, nil))
+		},
+	} {
+		report := sim.Run(1, func(ctx context.Context) error {
+			mine, theirs := p2ptest.Pipe(ctx)
+			return side(ctx, mine, theirs)
+		})
+		require.ErrorIs(t, report.Err, os.ErrDeadlineExceeded, name)
+		require.Equal(t, 5*time.Second, report.Elapsed, name)
+	}
 }
 
 func TestAnswerIsDueWithinTheKindsTime(t *testing.T) {

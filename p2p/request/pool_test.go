@@ -201,3 +201,36 @@ func TestSessionThatFailsUnusedDelaysTheNextBy100Milliseconds(t *testing.T) {
 		c.takes(ctx, "d", 90*time.Millisecond)
 	})
 }
+
+// exhausted is a network that has no further stream.
+type exhausted struct {
+	p2p.Network
+	asked []time.Time
+}
+
+func (n *exhausted) Open(ctx context.Context, _ p2p.PeerID, _ string) (p2p.Stream, error) {
+	n.asked = append(n.asked, env.Now(ctx))
+	return nil, errors.New("too many streams")
+}
+
+// Only mesh.Run gets a stream. A call of 250 ms holds it, while another waits.
+func TestFailedOpenIsRepeatedEvery100MillisecondsWhileACallWaits(t *testing.T) {
+	runOn(t, simnet.Config{}, func(ctx context.Context, c *cluster) {
+		node, _ := c.Join(ctx, "d", simnet.NodeConfig{})
+		network := &exhausted{Network: node}
+		e, err := request.NewEndpoint(ctx, c.scope, network, orders, echo)
+		require.NoError(t, err)
+		c.scope.Go("d", func(ctx context.Context) error {
+			return mesh.Run(ctx, mesh.Config{Network: node, Dial: []string{"a"}, Sessions: []mesh.Session{e.Session()}})
+		})
+		c.scope.Go("slow", func(ctx context.Context) error {
+			_, err := e.Call(ctx, "a", order{Sleep: 250 * time.Millisecond})
+			return err
+		})
+		require.NoError(t, env.Sleep(ctx, time.Millisecond))
+		began := env.Now(ctx)
+		_, err = e.Call(ctx, "a", order{})
+		require.NoError(t, errors.Join(err, env.Sleep(ctx, time.Second)))
+		require.Equal(t, []time.Time{began, began.Add(100 * time.Millisecond), began.Add(200 * time.Millisecond)}, network.asked)
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -133,4 +134,14 @@ func TestServerGivesUpASlowTransfer(t *testing.T) {
 		require.ErrorIs(t, served, want)
 		require.Equal(t, 1, src.closes)
 	}
+}
+
+func TestServeWaitsFiveSecondsForThePeersEnd(t *testing.T) {
+	report := sim.Run(1, func(ctx context.Context) error {
+		mine, theirs := p2ptest.Pipe(ctx)
+		_, err := theirs.Write(p2ptest.FrameOf(&MsgDone{}))
+		return errors.Join(err, Serve(ctx, p2p.Conn{Stream: mine}, nil))
+	})
+	require.ErrorIs(t, report.Err, os.ErrDeadlineExceeded)
+	require.Equal(t, 5*time.Second, report.Elapsed)
 }

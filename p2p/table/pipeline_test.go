@@ -21,6 +21,9 @@ func TestPipeline(t *testing.T) {
 	require.Equal(t, []table.StateID{"Busy"}, p.Answering(&p.Messages[0]))
 	require.Equal(t, "Ask", p.Ahead("Busy").Name)
 	require.Nil(t, p.Ahead("Idle"))
+	p.Messages[0].Pipeline = table.Marks{High: 1}
+	require.NoError(t, p.Validate())
+	require.NotNil(t, p.Ahead("Busy"), "the low mark may be 0")
 }
 
 // What may be sent ahead is answered by the other side alone, back to where it was sent from, and by nothing that both sides would count differently.

@@ -33,6 +33,9 @@ func TestRestGrowsWhileThePeerAsksForNothing(t *testing.T) {
 			{after: 250 * ms},
 			{after: 250 * ms},
 			{after: 500 * ms},
+			{after: 1000 * ms, ask: true},
+			{after: 1000 * ms},
+			{after: 250 * ms}, // one request is enough for the shortest rest
 		} {
 			l.add(slices.Repeat([]entry{{bytes: 1, urgent: step.urgent}}, WindowMax/2)...)
 			_, took := l.await(WindowMax)
@@ -116,12 +119,18 @@ func (crowded) Peers(*stm.Tx) int { return 1000 }
 // Otherwise each transaction of a muted route would wake every session.
 func TestServerRestsAfterItHasHeldAllBack(t *testing.T) {
 	for _, c := range []struct {
-		first entry
-		want  time.Duration
-	}{{entry{from: "a", bytes: 1}, 100 * ms}, {entry{}, ms}} {
+		first  entry
+		turn   time.Duration
+		want   time.Duration
+		ticket uint64
+	}{
+		{entry{from: "a", bytes: 1}, time.Hour, 100 * ms, 2},
+		{entry{from: "a", bytes: 1}, 0, 0, 1}, // no rest delays a turn that is due
+		{entry{}, time.Hour, ms, 2},
+	} {
 		muted := func(ctx context.Context, conn p2p.Conn, src Source) error {
 			idle, session := NewResponder(ctx, conn)
-			s := &server{s: session, src: src, repeat: repeater{interval: repeatMin, turn: env.Now(ctx).Add(time.Hour)}}
+			s := &server{s: session, src: src, repeat: repeater{interval: repeatMin, turn: env.Now(ctx).Add(c.turn)}}
 			s.routes = routes{src: src.(listing), byPeer: map[string]*route{"a": {muted: true}}, lastTurn: env.Now(ctx)}
 			m, err := idle.Recv()
 			require.NoError(t, err)
@@ -138,7 +147,7 @@ func TestServerRestsAfterItHasHeldAllBack(t *testing.T) {
 					l.entries.Store(ctx, []entry{c.first, {bytes: 1}})
 					return err
 				})
-				l.expect(c.want, 2)
+				l.expect(c.want, c.ticket)
 				return nil
 			}))
 		})

@@ -23,11 +23,13 @@ func TestWithholdersThatTakeTurns(t *testing.T) {
 	const turn = leaseDefault * 5 / 4
 	for name, c := range map[string]struct {
 		source, holders bool // are essential
+		light           bool // the source is
 		wait            time.Duration
 		together        int // they let go of so many at a time
 	}{
 		"essential beside public":    {source: true},
 		"essential beside essential": {source: true, holders: true, wait: turn},
+		"light beside public":        {source: true, light: true, wait: turn},
 		"public beside public":       {wait: turn},
 		"public beside essential":    {holders: true, wait: turn},
 		"a window at a time":         {together: WindowMax, wait: turn},
@@ -49,6 +51,7 @@ func TestWithholdersThatTakeTurns(t *testing.T) {
 				}
 				a, b := simnet.NewLink(ctx, simnet.Config{Latency: time.Millisecond}).Pipe()
 				conn := p2p.Conn{Stream: a, Essential: func(context.Context) bool { return c.source }}
+				conn.Light = func(context.Context) bool { return c.light }
 				s.Go("server", func(ctx context.Context) error { return Serve(ctx, p2p.Conn{Stream: b}, newPool(all...)) })
 				s.Go("client", func(ctx context.Context) error { return holder.client.Pull(ctx, conn) })
 				began := env.Now(ctx)
