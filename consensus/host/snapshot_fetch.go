@@ -296,10 +296,16 @@ func (s *snapshotExchange) fetchFrom(ctx context.Context, k *snapshot.Keeper, as
 
 // install makes a fetched snapshot the stored tip, if it is still ahead.
 func (s *snapshotExchange) install(ctx context.Context, log *decisions.Log) error {
-	if f := s.fetched.Load(ctx); f != nil && f.at.Height > log.Height() {
+	f := s.fetched.Load(ctx)
+	if f != nil && f.at.Height > log.Height() {
 		if err := log.Jump(ctx, f.at, f.decision); err != nil {
 			return err
 		}
 	}
-	return setVar(ctx, s.fetched, nil)
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		if s.fetched.Get(tx) == f { // the fetcher of a newer one waits until that is installed
+			s.fetched.Set(tx, nil)
+		}
+		return nil
+	})
 }

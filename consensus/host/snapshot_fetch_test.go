@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 
@@ -10,8 +11,12 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/records"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/consensus/internal/wire"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/simtest"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -105,6 +110,29 @@ func TestSnapshotThatTheLogHasReachedIsDropped(t *testing.T) {
 	require.NoError(t, d.exchange.install(t.Context(), log))
 	require.EqualValues(t, 6, log.Height())
 	require.Nil(t, d.exchange.fetched.Load(t.Context()))
+}
+
+// Its fetcher waits until the log has reached a snapshot, and would never fetch a lost one again.
+func TestSnapshotThatArrivesDuringAnInstallIsKept(t *testing.T) {
+	rotation := unevenRotation(t)
+	overtaken := &fetchedSnapshot{at: decisions.Tip{Height: 5, Rotation: rotation}}
+	next := &fetchedSnapshot{at: decisions.Tip{Height: 9, Rotation: rotation}}
+	for _, before := range []*fetchedSnapshot{nil, overtaken} {
+		simtest.Check(t, func(ctx context.Context) error {
+			stored := decisions.Reader{Space: records.Space{Store: store.NewMemory(), Protocol: "test"}}
+			log := decisions.New(decisions.Config{Reader: stored}, decisions.Tip{Height: 6})
+			exchange := &snapshotExchange{fetched: stm.NewVar(before)}
+			err := registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+				s.Go("fetch", func(ctx context.Context) error { return setVar(ctx, exchange.fetched, next) })
+				s.Go("install", func(ctx context.Context) error { return exchange.install(ctx, log) })
+				return nil
+			})
+			if err == nil && log.Height() != next.at.Height && exchange.fetched.Load(ctx) != next {
+				return errors.New("the snapshot is neither installed nor waiting")
+			}
+			return err
+		}, simtest.Runs(50))
+	}
 }
 
 func TestSnapshotIsOfferedOnlyWhileItsDecisionIsHeld(t *testing.T) {

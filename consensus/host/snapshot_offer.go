@@ -106,6 +106,8 @@ func sharedTip(_ context.Context, stored *snapshot.Snapshot) (decisions.Tip, err
 //     (TestSnapshotOfAnEarlierRunIsNotHandedOver).
 //   - The tip never moves back, even if decisions have overtaken the transfer: install compares the
 //     heights (TestSnapshotThatTheLogHasReachedIsDropped).
+//   - No result of step 4 is lost: install clears only the one that it has read
+//     (TestSnapshotThatArrivesDuringAnInstallIsKept).
 //   - A snapshot is offered only while its decision is held, since step 3 needs that: serve filters
 //     the names (TestSnapshotIsOfferedOnlyWhileItsDecisionIsHeld).
 type snapshotExchange struct {
