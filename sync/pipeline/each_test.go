@@ -137,6 +137,23 @@ func TestEachReturnsNilOnlyIfItSkippedNothing(t *testing.T) {
 	}
 }
 
+func TestEachReturnsAFailureThatCameBeforeTheEndOfItsContext(t *testing.T) {
+	simtest.Check(t, func(ctx context.Context) error {
+		ctx, cancel := env.WithCancel(ctx)
+		defer cancel()
+		var calls atomic.Int32
+		err := pipeline.Each(ctx, count(2), 2, func(ctx context.Context, _ int) error {
+			if calls.Add(1) == 2 {
+				return io.ErrShortWrite
+			}
+			defer cancel()
+			return env.Sleep(ctx, time.Hour) // until the other call has failed
+		})
+		assert.Equal(t, io.ErrShortWrite, err)
+		return nil
+	}, simtest.Runs(20))
+}
+
 func TestEachFinishesTheValuesBeforeAnErrorOfTheStream(t *testing.T) {
 	for _, callErr := range []error{nil, io.ErrClosedPipe} {
 		simtest.Check(t, func(ctx context.Context) error {
