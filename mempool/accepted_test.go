@@ -35,13 +35,16 @@ func (l strict) Traits(o op) Traits {
 
 func TestGapFilledByABlockRefusesNothing(t *testing.T) {
 	for seed := range uint64(40) {
-		withQueue(t, seed, Limits{CountMax: 200, QueueMax: 6}, func(ctx context.Context, r *queueRig) {
+		queued := []int{1, 6}[seed%2]
+		withQueue(t, seed, Limits{CountMax: 200, QueueMax: queued}, func(ctx context.Context, r *queueRig) {
 			r.run(ctx, func() {
-				r.submit(ctx, nil, nth(1), nth(2), nth(3), nth(4), nth(5), nth(6))
+				for n := range queued {
+					r.submit(ctx, nil, nth(n+1))
+				}
 				_, err := r.grow(ctx, nth(0).raw())
 				require.NoError(t, err)
 				query(ctx, func(tx *stm.Tx) bool { tx.Check(r.pool.Status(tx, nth(0).id()).Stage == Included); return true })
-				r.submit(ctx, nil, nth(7))
+				r.submit(ctx, nil, nth(queued+1))
 			})
 		})
 	}
@@ -184,7 +187,11 @@ func TestBatchOfReplacementsTakesFewMoves(t *testing.T) {
 func TestShelfReleasesByHeightAfterARollback(t *testing.T) {
 	s := newShelf[op]()
 	for i, height := range []chain.BlockNo{7, 8, 2, 9, 3} {
-		s.put(&kept[op]{local: &local[op]{item: &item[op]{id: chain.Hash{byte(i)}}}, at: chain.Tip{BlockNo: height}})
+		entry := &local[op]{item: &item[op]{id: chain.Hash{byte(i)}}}
+		s.put(&kept[op]{local: entry, at: chain.Tip{BlockNo: height}})
+		if height == 2 { // a rival block of the same height takes it over
+			s.put(&kept[op]{local: entry, at: chain.Tip{Point: chain.Point{Slot: 1}, BlockNo: height}})
+		}
 	}
 	require.Len(t, s.takeDeep(chain.Tip{BlockNo: 9}, 5), 2)
 	require.Len(t, s.all, 3)

@@ -2,6 +2,7 @@ package mempool
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"runtime/debug"
@@ -11,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/sync/cell"
@@ -38,12 +41,17 @@ func TestTransactionThatLosesEveryRaceIsStillChecked(t *testing.T) {
 	races, overtaking := 0, false
 	cfg.Ledger = racing{func() {
 		inTransaction := strings.Contains(string(debug.Stack()), "synod/stm.")
-		if overtaking || inTransaction || races > optimistMax {
+		if overtaking || races > optimistMax {
 			return
 		}
+		require.Equal(t, races == optimistMax, inTransaction, "race %d", races)
 		overtaking = true
-		_, err := admit(ctx, p, nth(races))
-		require.NoError(t, err)
+		overtaken := make(chan error)
+		go func() {
+			_, err := admit(ctx, p, nth(races))
+			overtaken <- err
+		}()
+		require.NoError(t, <-overtaken)
 		overtaking = false
 		races++
 	}}
@@ -56,7 +64,7 @@ func TestTransactionThatLosesEveryRaceIsStillChecked(t *testing.T) {
 	for price, want := range map[int]struct {
 		err     error
 		pending int
-	}{purse: {nil, optimistMax + 1}, purse + 1: {errFunds, optimistMax}} {
+	}{purse: {nil, optimistMax + 2}, purse + 1: {errFunds, optimistMax + 1}} {
 		var err error
 		p, _, err = openIdle(ctx, cfg)
 		require.NoError(t, err)
@@ -65,6 +73,8 @@ func TestTransactionThatLosesEveryRaceIsStillChecked(t *testing.T) {
 		require.ErrorIs(t, err, want.err)
 		require.Equal(t, want.pending, query(ctx, p.Stats).Count)
 		require.Equal(t, want.pending, traced)
+		nonce, _ := query(ctx, p.Snapshot).State.of("a")
+		require.Equal(t, races, nonce, "the state holds all that were faster")
 	}
 }
 
@@ -118,6 +128,7 @@ func TestAnswerToABidReturnsItsRoomInTheJournal(t *testing.T) {
 			sync.answer(tx, a.bid, c.in, c.refused)
 			return err
 		}))
+		a.p.close(ctx, nil) // an answer still counts
 		_, err = a.outcome(ctx)
 		require.Equal(t, c.want, err, name)
 		require.Equal(t, before, query(ctx, p.Stats), name)
@@ -156,6 +167,7 @@ func TestFullLaneIsNamedAsTheCause(t *testing.T) {
 		}
 		require.ErrorIs(t, err, ErrFull)
 		require.ErrorContains(t, err, "of this lane")
+		require.ErrorIs(t, p.Lane("peer").Offer(ctx, op{Bad: true}.raw()), ErrFull, "it costs no check of a signature")
 	})
 }
 
@@ -176,9 +188,10 @@ func TestTransactionMustOutliveTheNextSlot(t *testing.T) {
 		r.cfg.Ledger = dated{r.cfg.Ledger.(sequenced)}
 		r.run(ctx, func() {
 			r.forge(ctx)
-			r.submit(ctx, errTooLate, op{Account: "a", Price: 2}, op{Account: "a", Nonce: 1, Price: 2})
+			r.submit(ctx, errTooLate, op{Account: "a", Price: 2}, op{Account: "a", Nonce: 1, Price: 2}, op{Account: "a", Price: 1})
 			r.submit(ctx, errNonce, op{Account: "a", Nonce: 20, Price: 2})
 			r.submit(ctx, nil, op{Account: "a", Price: 3})
+			r.submit(ctx, errNonce, op{Account: "a", Price: 2})
 		})
 	})
 }
@@ -188,4 +201,78 @@ func TestRefusalNamesItsTransaction(t *testing.T) {
 	var refused *RefusedError
 	require.ErrorAs(t, p.Offer(t.Context(), nth(20).raw()), &refused)
 	require.Equal(t, nth(20).id(), refused.ID)
+}
+
+// The pool has no tasks here, so the test plays the part of the one that moves and promotes.
+func TestAdmissionWaitsForAHeldMoveAndOnceForEarlierPromotions(t *testing.T) {
+	errWaiting := errors.New("still waiting")
+	for _, want := range []error{errNonce, ErrClosed} {
+		withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+			idle, sync, err := openIdle(ctx, r.cfg)
+			require.NoError(t, err)
+			p, result := poolOf(idle), errWaiting
+			free := p.content.Load(ctx)
+			held := *free
+			held.hold = true
+			p.content.Store(ctx, &held)
+			require.NoError(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				start := func(o op) {
+					result = errWaiting
+					s.Go("client", func(ctx context.Context) error {
+						_, result = admit(ctx, idle, o)
+						return nil
+					})
+				}
+				expect := func(want error) {
+					r.pause(ctx)
+					require.ErrorIs(t, result, want)
+				}
+				start(nth(0))
+				expect(errWaiting)
+				p.content.Store(ctx, free)
+				expect(nil)
+
+				p.progress.Store(ctx, promotions{requested: 2})
+				start(nth(20))
+				expect(errWaiting)
+				p.progress.Store(ctx, promotions{requested: 3})
+				sync.requested = 1
+				require.NoError(t, sync.promote(ctx, nil))
+				expect(errWaiting)
+				if want == ErrClosed {
+					p.close(ctx, nil)
+				} else {
+					sync.requested = 2
+					require.NoError(t, sync.promote(ctx, nil))
+				}
+				expect(want)
+				return nil
+			}))
+		})
+	}
+}
+
+// The gap before a queued transaction has just been filled.
+func TestOnlyAValidTransactionReplacesOneThatAwaitsPromotion(t *testing.T) {
+	ctx := t.Context()
+	p, _ := idlePool(t)
+	require.NoError(t, p.Offer(ctx, nth(1).raw()))
+	require.NoError(t, p.Offer(ctx, nth(0).raw()))
+	peers := parsed(t, p, op{Account: "a", Nonce: 1})
+	peers.own = false
+	_, err := peers.enter(ctx, peers.p.content.Load(ctx))
+	require.ErrorIs(t, err, errRival)
+
+	invalid := parsed(t, p, op{Account: "a", Nonce: 1, Price: purse + 1})
+	_, _, err = invalid.enqueue(ctx, ErrFull)
+	require.ErrorIs(t, err, ErrFull)
+}
+
+func TestLocalFailureAtTheQueueIsNotTakenForAFullPool(t *testing.T) {
+	_, cfg := pricedConfig(Limits{CountMax: 10})
+	cfg.Ledger = sequenced{fail: func() error { return ledger.ErrLocal }}
+	p, _, err := openIdle(t.Context(), cfg)
+	require.NoError(t, err)
+	_, _, err = parsed(t, p, nth(1)).enqueue(t.Context(), ErrFull)
+	require.ErrorIs(t, err, ledger.ErrLocal)
 }

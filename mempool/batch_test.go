@@ -2,12 +2,14 @@ package mempool
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/store"
 )
 
@@ -92,4 +94,44 @@ func TestReplacementOfABatchMayBeUnderpricedOrArriveInABlock(t *testing.T) {
 			require.Equal(t, 5, query(ctx, r.pool.Stats).Local)
 		})
 	})
+}
+
+// impatient is a context that ends when it has been asked a number of times whether it has.
+type impatient struct {
+	context.Context
+	cancel    func()
+	questions int
+}
+
+func (c *impatient) Err() error {
+	if c.questions--; c.questions < 0 {
+		c.cancel()
+	}
+	return c.Context.Err()
+}
+
+func TestEachReplacementOfABatchGetsItsOwnReceiptWheneverTheBatchIsCancelled(t *testing.T) {
+	ops := []op{{Account: "a", Price: 50}, {Account: "b", Price: 50}, {Account: "c", Price: purse + 1}, {Account: "b", Price: 51}}
+	verdicts := []error{nil, nil, errFunds, errNonce}
+	var raws [][]byte
+	for _, o := range ops {
+		raws = append(raws, o.raw())
+	}
+	for questions, cancelled := 0, true; cancelled; questions++ {
+		withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+			r.run(ctx, func() {
+				r.submit(ctx, nil, op{Account: "a"}, op{Account: "b"}, op{Account: "c"})
+				inner, cancel := env.WithCancel(ctx)
+				defer cancel()
+				receipts := r.pool.SubmitBatch(&impatient{inner, cancel, questions}, raws)
+				cancelled = inner.Err() != nil
+				for i, receipt := range receipts {
+					if !cancelled || !errors.Is(receipt.Err, context.Canceled) {
+						require.ErrorIs(t, receipt.Err, verdicts[i], "transaction %d after %d questions", i, questions)
+						require.Equal(t, verdicts[i] == nil, holds(r.cfg.Store, raws[i]))
+					}
+				}
+			})
+		})
+	}
 }

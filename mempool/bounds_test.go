@@ -64,14 +64,15 @@ func TestQueuedTransactionExpiresAtItsLowestLimit(t *testing.T) {
 		age              int
 		journaled        bool // after it has expired
 	}{
-		"remote":                   {limits: Limits{QueueAgeMax: 2}, age: 2},
-		"remote, at AgeMax":        {limits: Limits{AgeMax: 2}, age: 2},
-		"remote, without room":     {limits: Limits{QueueAgeMax: 2}, lacksRoom: true, age: 2},
-		"local":                    {limits: Limits{QueueAgeMax: 1, LocalQueueAgeMax: 2}, local: true, age: 2},
-		"local, before a remote":   {limits: Limits{LocalQueueAgeMax: 2}, local: true, age: 2},
-		"remote, after a local":    {limits: Limits{QueueAgeMax: 2, LocalQueueAgeMax: 1}, age: 2},
-		"local, at AgeMax":         {limits: Limits{AgeMax: 2}, local: true, age: 2, journaled: true},
-		"local, only without room": {limits: Limits{LocalQueueAgeMax: 1, AgeMax: 3}, local: true, lacksRoom: true, age: 3},
+		"remote":                    {limits: Limits{QueueAgeMax: 2}, age: 2},
+		"remote, at AgeMax":         {limits: Limits{AgeMax: 2}, age: 2},
+		"remote, without room":      {limits: Limits{QueueAgeMax: 2}, lacksRoom: true, age: 2},
+		"local":                     {limits: Limits{QueueAgeMax: 1, LocalQueueAgeMax: 2}, local: true, age: 2},
+		"local, before a remote":    {limits: Limits{LocalQueueAgeMax: 2}, local: true, age: 2},
+		"remote, after a local":     {limits: Limits{QueueAgeMax: 2, LocalQueueAgeMax: 1}, age: 2},
+		"local, in a crowded queue": {limits: Limits{CrowdedQueueAgeMax: 2, LocalMax: 1}, local: true, age: 2},
+		"local, at AgeMax":          {limits: Limits{AgeMax: 2}, local: true, age: 2, journaled: true},
+		"local, only without room":  {limits: Limits{LocalQueueAgeMax: 1, AgeMax: 3}, local: true, lacksRoom: true, age: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.limits.CostMax = 4
@@ -164,13 +165,13 @@ func TestFitOfExtremeSizes(t *testing.T) {
 func TestWorthOfEveryShortOrder(t *testing.T) {
 	var kinds []Traits
 	for value := range uint64(3) {
-		for _, parts := range [][]string{nil, {"a"}, {"b"}} {
+		for _, parts := range [][]string{nil, {"a"}, {"b"}, {"a", "b"}} {
 			kinds = append(kinds, Traits{Value: value, Parts: parts})
 		}
 	}
-	related := func(a, b Traits) bool { return a.Parts == nil || b.Parts == nil || a.Parts[0] == b.Parts[0] }
-	for n := range 9 * 9 * 9 {
-		line := []Traits{kinds[n%9], kinds[n/9%9], kinds[n/81]}
+	related := func(a, b Traits) bool { return len(a.Parts) != 1 || len(b.Parts) != 1 || a.Parts[0] == b.Parts[0] }
+	for n := range 12 * 12 * 12 {
+		line := []Traits{kinds[n%12], kinds[n/12%12], kinds[n/144]}
 		var o order[any]
 		for i, traits := range line {
 			o = o.Set(uint64(i), &item[any]{traits: traits})

@@ -84,6 +84,12 @@ func TestEventsAndCountsOfQueuedAndReplacedTransactions(t *testing.T) {
 			size := len(replacement.raw())
 			want := Stats{Count: 2, SizeBytes: 2 * size, Local: 4, LocalBytes: 4 * size, Added: 3, Refused: 2}
 			require.Equal(t, want, query(ctx, r.pool.Stats))
+
+			for _, lane := range []string{"peer", ""} {
+				pending, queued := op{Account: "of " + lane}, op{Account: "of " + lane, Nonce: 2}
+				r.offer(ctx, lane, nil, pending, queued)
+				traced(entered(Pending, pending, false), entered(Queued, queued, false))
+			}
 		})
 	})
 }
@@ -102,11 +108,20 @@ func TestMoveIsTracedWithItsBlocks(t *testing.T) {
 			require.Equal(t, Event{Tip: move.To, Move: move}, *last)
 			r.expect(ctx, stays, Included, nil)
 
-			r.forge(ctx)
+			r.leap(ctx, 0, 2)
 			require.NoError(t, r.choose(ctx, move.To, true))
 			r.pause(ctx)
-			require.Equal(t, 1, last.Move.Missing)
+			require.Equal(t, 2, last.Move.Missing)
 		})
+	})
+}
+
+func TestFirstMoveIsTracedOnAChainFromTheZeroTip(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.now.Store(ctx, &selected{fragment: chain.NewFragment(chain.Tip{})})
+		r.run(ctx, func() { r.submit(ctx, nil, nth(0)) })
+		last := r.traceMoves()
+		r.run(ctx, func() { require.Equal(t, Move{Returned: 1, Count: 1}, last.Move) })
 	})
 }
 

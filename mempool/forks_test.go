@@ -103,3 +103,33 @@ func TestEmptyPoolLetsGoOfOldStates(t *testing.T) {
 		})
 	})
 }
+
+// Otherwise one small transaction would keep its whole block in memory.
+func TestReturnedTransactionSharesNoBytesWithItsBlock(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		inBlock := nth(0).raw()
+		r.cfg.Ledger = teeming{txs: [][]byte{inBlock}}
+		r.run(ctx, func() {
+			r.forge(ctx)
+			r.leap(ctx, 1, 0)
+			clear(inBlock)
+			raw, _ := query2(ctx, func(tx *stm.Tx) ([]byte, bool) { return r.pool.Bytes(tx, nth(0).id()) })
+			require.Equal(t, nth(0).raw(), raw)
+		})
+	})
+}
+
+// The selection may move again while the pool reads the blocks that it has skipped.
+func TestSkippedBlockOfAnotherChainIncludesNothing(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.leap(ctx, 0, 8, nth(0))
+		other := query(ctx, func(tx *stm.Tx) []chain.Block { return r.path(tx, r.now.Get(tx).fragment.Tip()) })
+		r.leap(ctx, 8, 0)
+		r.cfg.BlockAt = func(_ context.Context, n chain.BlockNo) (chain.Block, error) { return other[n-1], nil }
+		r.run(ctx, func() {
+			r.submit(ctx, nil, nth(0))
+			r.leap(ctx, 0, 8)
+			r.expect(ctx, nth(0), Pending, nil)
+		})
+	})
+}

@@ -177,6 +177,21 @@ func TestQueueLimits(t *testing.T) {
 	}
 }
 
+func TestRoomInTheQueueIsUsedAgain(t *testing.T) {
+	withQueue(t, 1, Limits{QueueMax: 2}, func(ctx context.Context, r *queueRig) {
+		r.run(ctx, func() {
+			r.offer(ctx, "peer", nil, nth(1), nth(0))
+			local := op{Account: "b", Nonce: 1}
+			r.submit(ctx, nil, local) // it takes nothing of the peers' half
+			r.offer(ctx, "peer", nil, nth(3), op{Account: "a", Nonce: 3, Price: 50})
+			dear := op{Account: "b", Nonce: 1, Price: 50}
+			r.submit(ctx, nil, dear)
+			id := dear.id()
+			require.ErrorContains(t, r.status(ctx, local).Err, fmt.Sprintf("replaced by %x", id[:4]))
+		})
+	})
+}
+
 func TestPromotionWaitsForRoom(t *testing.T) {
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
 		r.run(ctx, func() {
@@ -279,12 +294,14 @@ func TestLocalFailureStopsThePoolAndRefusesNothing(t *testing.T) {
 		r.run(ctx, func() { r.submit(ctx, nil, nth(0), nth(1), nth(3)) })
 		for _, trigger := range []func(){
 			func() { r.submit(ctx, ErrClosed, nth(2)) },
+			func() { r.offer(ctx, "peer", ErrClosed, nth(2)) },
 			func() { r.forge(ctx) },
 			func() { r.forge(ctx, nth(0)) },
 		} {
 			err := r.try(ctx, func() { r.failure = ledger.ErrLocal; trigger() })
 			require.ErrorIs(t, err, ledger.ErrLocal)
 			require.NotErrorIs(t, err, ErrRefused)
+			require.ErrorIs(t, r.pool.Reject(ctx), ledger.ErrLocal, "a closed pool names the first cause")
 			r.expect(ctx, nth(1), Pending, nil)
 			require.Equal(t, []op{nth(0), nth(1)}, r.pending(ctx))
 			r.expect(ctx, nth(3), Queued, nil)
@@ -297,9 +314,11 @@ func TestLocalFailureStopsThePoolAndRefusesNothing(t *testing.T) {
 func TestFailureOnAnOutdatedStateIsRetried(t *testing.T) {
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
 		r.run(ctx, func() {
+			r.forge(ctx)
 			old, to := poolOf(r.pool).content.Load(ctx), target[any]{fragment: r.now.Load(ctx).fragment}
-			_, err := r.grow(ctx)
+			rival, err := r.after(ctx, genesis, 2)
 			require.NoError(t, err)
+			require.NoError(t, r.choose(ctx, rival, false))
 			require.Equal(t, errAgain, poolOf(r.pool).failLocally(ctx, old, ledger.ErrLocal))
 			require.NoError(t, newSyncer(poolOf(r.pool)).unlessOutdated(ctx, to, ledger.ErrLocal))
 			r.submit(ctx, nil, nth(0))

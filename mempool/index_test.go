@@ -19,6 +19,11 @@ func TestIndexIsAMap(t *testing.T) {
 		id := func() chain.Hash { return chain.HashOf([]byte{byte(rapid.IntRange(0, 30).Draw(t, "id"))}) }
 		for range rapid.IntRange(1, 100).Draw(t, "steps") {
 			k := id()
+			abandoned := id()
+			require.ErrorIs(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
+				ix.forget(tx, abandoned)
+				return errAgain // so this changes nothing
+			}), errAgain)
 			if rapid.Bool().Draw(t, "put") {
 				stage := Stage(1 + rapid.IntRange(0, 2).Draw(t, "stage"))
 				ref[k] = stage

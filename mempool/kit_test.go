@@ -86,13 +86,14 @@ func (bank) Parse(raw []byte) (op, error) {
 	return o, nil
 }
 
+// Check returns no state with an error, so that a pool which uses that state fails.
 func (bank) Check(s *book, o op) (*book, error) {
 	nonce, spent := s.of(o.Account)
 	if o.Nonce != nonce {
-		return s, fmt.Errorf("%w: %d instead of %d", errNonce, o.Nonce, nonce)
+		return nil, fmt.Errorf("%w: %d instead of %d", errNonce, o.Nonce, nonce)
 	}
 	if spent += o.Price; spent > purse {
-		return s, errFunds
+		return nil, errFunds
 	}
 	return &book{o.Account, nonce + 1, spent, s}, nil
 }

@@ -62,6 +62,19 @@ func TestPoolForgetsNothingThatTheIndexLacks(t *testing.T) {
 	})
 }
 
+func TestNoRefusalIsTracedWhileTheIndexFails(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		refused := r.traceRefusals()
+		r.cfg.Index = uniformIndex{err: store.ErrFailed, height: stm.NewVar(chain.BlockNo(8))}
+		r.run(ctx, func() {
+			r.submit(ctx, nil, nth(0))
+			r.leap(ctx, 0, 8, nth(0))
+			r.expect(ctx, nth(0), Unknown, store.ErrFailed)
+		})
+		require.False(t, refused[nth(0).id()])
+	})
+}
+
 func TestIndexLeavesNoMalformedEntryInDoubt(t *testing.T) {
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
 		paid, failed := nth(0), nth(1)
@@ -96,12 +109,18 @@ func TestGenerationChangesWhenAMoveSkipsTransactions(t *testing.T) {
 }
 
 func TestEveryRecordIsForgottenInTheEnd(t *testing.T) {
+	queued := nth(1)
 	for name, leave := range map[string]func(ctx context.Context, r *queueRig){
 		"in doubt after two long moves": func(ctx context.Context, r *queueRig) {
 			r.offer(ctx, "peer", nil, nth(0))
 			r.leap(ctx, 0, 8, nth(0))
 			r.leap(ctx, 0, 8)
 			r.expect(ctx, nth(0), Unknown, ErrUnsure)
+		},
+		"refused in the queue": func(ctx context.Context, r *queueRig) {
+			r.offer(ctx, "peer", nil, queued)
+			r.forge(ctx, nth(0), op{Account: "a", Nonce: 1})
+			r.expect(ctx, queued, Refused, errNonce)
 		},
 		"in a lost block": func(ctx context.Context, r *queueRig) {
 			r.forge(ctx, nth(0))
@@ -115,6 +134,7 @@ func TestEveryRecordIsForgottenInTheEnd(t *testing.T) {
 				leave(ctx, r)
 				r.forge(ctx, op{Account: "b"})
 				require.Zero(t, r.status(ctx, nth(0)), name)
+				require.Zero(t, r.status(ctx, queued), name)
 			})
 		})
 	}

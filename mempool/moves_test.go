@@ -46,17 +46,19 @@ func TestMoveWaitsForTheIndexOnlyIfTheHistoryOverflows(t *testing.T) {
 }
 
 func TestGenerationChangesOnlyWhenOneOfItsTransactionsIsForgotten(t *testing.T) {
-	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
-		r.cfg.Limits.HistoryMax = 4
-		r.run(ctx, func() {
-			generation := r.pool.Lane("peer").Generation
-			for nonce, changes := range []bool{false, false, true, false, false, true} {
-				before := query(ctx, generation)
-				r.forge(ctx, nth(nonce), op{Account: "b", Nonce: nonce})
-				require.Equal(t, changes, query(ctx, generation) != before, "nonce %d", nonce)
-			}
+	for _, perBlock := range []int{1, 2} {
+		withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+			r.cfg.Limits.HistoryMax = 2 * perBlock
+			r.run(ctx, func() {
+				generation := r.pool.Lane("peer").Generation
+				for nonce, changes := range []bool{false, false, true, false, false, true} {
+					before := query(ctx, generation)
+					r.forge(ctx, []op{nth(nonce), {Account: "b", Nonce: nonce}}[:perBlock]...)
+					require.Equal(t, changes, query(ctx, generation) != before, "nonce %d", nonce)
+				}
+			})
 		})
-	})
+	}
 }
 
 // repeating finds each transaction of a block twice.
@@ -92,6 +94,12 @@ func TestReplacedEntryStaysUntilItsReplacementIsFinal(t *testing.T) {
 				require.Zero(t, count, "a move counts local transactions for no lane")
 				r.forge(ctx, dear)
 				require.Equal(t, !final, r.journaled(ctx, nth(0)))
+
+				queued, peers := nth(2), op{Account: "a", Nonce: 2, Price: 50}
+				r.submit(ctx, nil, queued)
+				r.offer(ctx, "peer", nil, peers)
+				r.forge(ctx, nth(1), peers)
+				require.Equal(t, !final, r.journaled(ctx, queued))
 			})
 		})
 	}
@@ -120,21 +128,25 @@ func TestOpenTriesTheJournalInItsOrder(t *testing.T) {
 
 func TestWhatAMoveChecksAgain(t *testing.T) {
 	const all = -1
-	due := chain.Tip{Point: chain.Point{Slot: 2}}
+	due := chain.Tip{Point: chain.Point{Slot: 1}}
+	bids := []*bid[any]{{item: &item[any]{traits: Traits{Parts: []string{"x", "1"}}}}}
 	for name, c := range map[string]struct {
 		move move[any, any]
 		want int
 	}{
-		"the first move":       {move[any, any]{first: true}, all},
-		"after unknown blocks": {move[any, any]{blind: true}, all},
-		"a block at the slot":  {move[any, any]{event: Move{To: due, Added: 1}}, 1},
-		"no new block":         {move[any, any]{event: Move{To: due}}, 0},
+		"the first move":        {move[any, any]{first: true}, all},
+		"after unknown blocks":  {move[any, any]{blind: true}, all},
+		"a block at the slot":   {move[any, any]{event: Move{To: due, Added: 1}}, 1},
+		"no new block":          {move[any, any]{event: Move{To: due}}, 0},
+		"several blocks":        {move[any, any]{event: Move{To: due, Added: 2}}, 1},
+		"AllParts among others": {move[any, any]{parts: []string{"x", AllParts}}, all},
+		"any part of a bid":     {move[any, any]{bids: bids}, 1},
 	} {
 		_, cfg := pricedConfig(Limits{CountMax: 10})
 		cfg.Ledger = timed{checks: new(atomic.Int64)}
 		p, sync, err := openIdle(t.Context(), cfg)
 		require.NoError(t, err)
-		for i, slot := range []int{2, 0} {
+		for i, slot := range []int{1, 0} {
 			require.NoError(t, p.Offer(t.Context(), op{Account: fmt.Sprint(i), Price: slot}.raw()))
 		}
 		near, _, some := sync.near(&c.move, poolOf(p).content.Load(t.Context()))
@@ -218,7 +230,7 @@ func TestPassChecksNothingAfterALocalFailure(t *testing.T) {
 func TestRejectionOutlastsAMoveThatBeginsAgain(t *testing.T) {
 	for _, failure := range []error{ledger.ErrLocal, errNoBlock} {
 		withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
-			rejected := op{Account: "b"}
+			rejected, dear := op{Account: "b"}, op{Account: "a", Price: 50}
 			r.cfg.Ledger = strict{r.cfg.Ledger.(sequenced), func(s *book, _ op) error {
 				if nonce, _ := s.of("pruned"); nonce > 0 {
 					return ledger.ErrLocal
@@ -226,8 +238,9 @@ func TestRejectionOutlastsAMoveThatBeginsAgain(t *testing.T) {
 				return nil
 			}}
 			r.cfg.Tracer = func(ctx context.Context, e Event) {
-				if e.Move.To.BlockNo == 1 { // the next move finds both the rejection and the block
+				if e.Move.To.BlockNo == 1 { // the next move finds the rejection, the bid and the block
 					r.reject(ctx, errUnfit, rejected)
+					require.True(t, parsed(t, r.pool, dear).postReplacement(ctx, dear.raw(), nil))
 					r.forge(ctx, op{Account: "pruned"})
 				}
 			}
@@ -242,8 +255,17 @@ func TestRejectionOutlastsAMoveThatBeginsAgain(t *testing.T) {
 				r.forge(ctx)
 				r.pause(ctx)
 				r.pause(ctx)
-				require.Equal(t, []op{nth(0)}, r.pending(ctx), "after %v", failure)
+				require.Equal(t, []op{dear}, r.pending(ctx), "after %v", failure)
 			})
 		})
 	}
+}
+
+func TestBidThatAlsoReturnsFromABlockIsNotRefused(t *testing.T) {
+	p, sync := idlePool(t)
+	base := poolOf(p).content.Load(t.Context())
+	m := &move[any, any]{target: target[any]{state: base.state}, back: map[chain.Hash]bool{}}
+	m.giveBack(parsed(t, p, nth(0)).item)
+	m.bids = []*bid[any]{{item: parsed(t, p, nth(0)).item}}
+	require.Empty(t, sync.pass(m, base, nil).refused)
 }

@@ -90,3 +90,17 @@ func TestQueueIsReviewedFromTheLowestNonce(t *testing.T) {
 	}
 	require.Equal(t, want, g.sorted())
 }
+
+func TestPeersTransactionIsPromotedOnlyWithinItsLanesShare(t *testing.T) {
+	withQueue(t, 1, Limits{RemoteMax: 3}, func(ctx context.Context, r *queueRig) {
+		r.cfg.Ledger = struct { // a Sequencer need not be a Describer
+			Ledger[*book, op]
+			Sequencer[op]
+		}{r.cfg.Ledger, sequenced{}}
+		r.run(ctx, func() {
+			r.offer(ctx, "peer", nil, nth(1), nth(2), nth(0))
+			require.Equal(t, []op{nth(0), nth(1)}, r.pending(ctx))
+			r.expect(ctx, nth(2), Queued, nil)
+		})
+	})
+}

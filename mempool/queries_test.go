@@ -3,12 +3,14 @@ package mempool
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 func TestQueriesAgreeOnWhatIsPending(t *testing.T) {
@@ -126,5 +128,44 @@ func TestFitKeepsDependentTransactionsInTheirOrderOfArrival(t *testing.T) {
 			require.NoError(t, p.Offer(ctx, o.raw()))
 		}
 		require.Equal(t, ops, query(ctx, p.Snapshot).Fit(genesis, nil, 1000))
+	})
+}
+
+func TestFitEqualsANaiveFitForEverySize(t *testing.T) {
+	long := strings.Repeat("x", 100)
+	ops := []op{nth(0), {Account: "b", Pad: long}, nth(1), {Account: "c", Pad: long}, {Account: "b", Nonce: 1},
+		{Account: "d", Pad: "x"}, nth(2)}
+	naive := func(taken map[chain.Hash]bool, state *book, bytesMax int) (fit []op) {
+		room := bytesMax
+		for _, o := range ops {
+			size := len(o.raw())
+			if taken[o.id()] || size > bytesMax {
+				continue
+			}
+			if size > room {
+				break
+			}
+			if next, err := (bank{}).Check(state, o); err == nil {
+				fit, state, room = append(fit, o), next, room-size
+			}
+		}
+		return fit
+	}
+	withPool(t, newWorld(3).config(store.NewMemory()), func(ctx context.Context, p *testPool) {
+		for _, o := range ops {
+			require.NoError(t, p.Offer(ctx, o.raw()))
+		}
+		s, rival := query(ctx, p.Snapshot), chain.Tip{Point: chain.Point{Slot: 1}}
+		for tip, state := range map[chain.Tip]*book{s.Tip: nil, rival: {account: "a", nonce: 1}} {
+			for _, taken := range []map[chain.Hash]bool{nil, {ops[1].id(): true, nth(1).id(): false}} {
+				for bytesMax := -100; bytesMax <= s.SizeBytes; bytesMax++ {
+					var fit []op
+					for _, e := range s.FitWithout(taken, tip, state, bytesMax) {
+						fit = append(fit, e.X)
+					}
+					require.Equal(t, naive(taken, state, bytesMax), fit, "%d bytes on %v", bytesMax, tip)
+				}
+			}
+		}
 	})
 }

@@ -45,14 +45,18 @@ func TestFeesBuySpace(t *testing.T) {
 	large := op{Account: "c", Price: 9, Pad: "x"}
 	sponsor := op{Account: "sponsor"}
 	guest := op{Account: "guest", Price: 9}
+	first, second, third := op{Account: "a", Price: 9}, op{Account: "a", Nonce: 1}, op{Account: "a", Nonce: 2, Price: 8}
+	dearer := op{Account: "b", Price: 6, Pad: "xx"}
 	for name, c := range map[string]struct {
 		ledger        Ledger[*book, op]
 		offered, want []op
 	}{
-		"a later fee carries nothing":     {spaced{}, []op{free, promise, paying}, []op{paying, free, promise}},
-		"the fee per space counts":        {spaced{}, []op{large, paying}, []op{paying, large}},
-		"a shared part delays nobody":     {sponsored{}, []op{free, promise, paying}, []op{paying, free, promise}},
-		"a real dependency keeps its way": {sponsored{}, []op{sponsor, guest, paying}, []op{paying, sponsor, guest}},
+		"a later fee carries nothing":        {spaced{}, []op{free, promise, paying}, []op{paying, free, promise}},
+		"the fee per space counts":           {spaced{}, []op{large, paying}, []op{paying, large}},
+		"a shared part delays nobody":        {sponsored{}, []op{free, promise, paying}, []op{paying, free, promise}},
+		"a real dependency keeps its way":    {sponsored{}, []op{sponsor, guest, paying}, []op{paying, sponsor, guest}},
+		"the cheapest earlier one counts":    {spaced{}, []op{first, second, third, paying}, []op{first, paying, second, third}},
+		"a replacement needs no better rate": {spaced{}, []op{first, paying, dearer}, []op{first, dearer}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, cfg := pricedConfig(Limits{})
@@ -79,7 +83,13 @@ func TestEvictionComparesRates(t *testing.T) {
 			require.NoError(t, p.Lane("peer").Offer(ctx, o.raw()))
 		}
 		require.Equal(t, paying, pendingOps(t, ctx, w, p))
-		require.ErrorIs(t, p.Lane("peer").Offer(ctx, op{Account: "g", Price: 12, Pad: "xx"}.raw()), errOutbid)
+		low := op{Account: "g", Price: 12, Pad: "xx"}
+		require.ErrorIs(t, p.Lane("peer").Offer(ctx, low.raw()), errOutbid)
+		_, err := w.grow(ctx)
+		require.NoError(t, err)
+		_, err = settle(ctx, p)
+		require.NoError(t, err)
+		require.ErrorIs(t, p.Lane("peer").Offer(ctx, low.raw()), ErrFull, "at a new tip it may bid again")
 	})
 }
 

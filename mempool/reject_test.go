@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -34,6 +35,8 @@ func TestRejectionLastsAsLongAsAJournalEntry(t *testing.T) {
 			r.offer(ctx, "peer", nil, remote)
 			r.forge(ctx)
 			r.submit(ctx, errUnfit, local)
+			r.offer(ctx, "peer", errUnfit, local)
+			require.True(t, query(ctx, func(tx *stm.Tx) bool { return r.pool.Has(tx, local.id()) }))
 			require.Equal(t, []op{remote}, r.pending(ctx))
 			require.Equal(t, 1, query(ctx, r.pool.Stats).Local)
 		})
@@ -48,7 +51,7 @@ func TestRejectRemovesOnlyPendingTransactions(t *testing.T) {
 		r.run(ctx, func() {
 			pending, queued, unknown := op{Account: "b"}, nth(1), nth(2)
 			r.submit(ctx, nil, pending, queued)
-			require.ErrorContains(t, r.pool.Reject(ctx, Rejection{ID: pending.id()}), "Rejection.Err is missing")
+			require.ErrorContains(t, r.pool.Reject(ctx, Rejection{queued.id(), tooLarge}, Rejection{ID: pending.id()}), "Rejection.Err is missing")
 			for _, o := range []op{pending, queued, unknown} {
 				require.NoError(t, r.pool.Reject(ctx, Rejection{o.id(), tooLarge}))
 			}

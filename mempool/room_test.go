@@ -48,9 +48,36 @@ func TestLocalTransactionOfAnyPositiveValueEvictsAllButReservedOnes(t *testing.T
 		r.run(ctx, func() {
 			r.offer(ctx, "", nil, op{Account: "validator"}, nth(0), nth(1), nth(2))
 			r.submit(ctx, ErrFull, op{Account: "free"})
+			r.offer(ctx, "", ErrFull, op{Account: "not local", Price: 1})
 			locals := []op{{Account: "dearer", Price: 50}, {Account: "equal", Price: 16}, {Account: "cheaper", Price: 1}}
 			r.submit(ctx, nil, locals...)
 			require.Equal(t, append([]op{{Account: "validator"}}, locals...), r.pending(ctx))
+		})
+	})
+}
+
+func TestWhatLocalTransactionsNeedGivesWayLastUnlessItIsReserved(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.cfg.Ledger, r.cfg.Limits.CountMax = reserving{}, 5
+		r.run(ctx, func() {
+			adopted, dear := op{Account: "b"}, op{Account: "c", Price: 50}
+			reserved, next := op{Account: "validator"}, op{Account: "validator", Nonce: 1}
+			r.offer(ctx, "peer", nil, adopted)
+			r.offer(ctx, "", nil, reserved, nth(0))
+			r.submit(ctx, nil, adopted, next, nth(1), dear)
+			require.Equal(t, []op{adopted, reserved, next, dear}, r.pending(ctx))
+		})
+	})
+}
+
+func TestLanesHaveTheGreaterHalfOfTheCostAndGetItBack(t *testing.T) {
+	withQueue(t, 1, Limits{CostMax: 7}, func(ctx context.Context, r *queueRig) {
+		r.run(ctx, func() {
+			first, second := op{Account: "b", Pad: "1234"}, op{Account: "c", Pad: "1234"}
+			r.offer(ctx, "peer", ErrFull, op{Account: "b", Pad: "12345"})
+			r.offer(ctx, "peer", nil, nth(0), nth(1), first)
+			r.forge(ctx, first) // it touches too little for a check of all
+			r.offer(ctx, "peer", nil, second)
 		})
 	})
 }
@@ -139,7 +166,7 @@ func TestAgeCountsFromARollbackOrARestart(t *testing.T) {
 		r.run(ctx, func() {
 			r.leap(ctx, 0, 2)
 			r.forge(ctx, op{Account: "b"})
-			r.leap(ctx, 1, 1)
+			r.leap(ctx, 1, 2)
 			expiresAfterTwoBlocks(op{Account: "b"})
 			r.submit(ctx, nil, nth(0))
 			r.forge(ctx)

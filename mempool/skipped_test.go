@@ -222,6 +222,10 @@ func TestMalformedEntryThatMayHaveRunIsNotRefused(t *testing.T) {
 					} else {
 						r.expectDoubt(ctx, nth(0))
 					}
+					if c.historyMax == 1 {
+						r.forge(ctx, op{Account: "c"})
+						r.expect(ctx, nth(0), Unknown, nil)
+					}
 				})
 				require.False(t, refused[nth(0).id()])
 			})
