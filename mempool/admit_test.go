@@ -103,6 +103,8 @@ func TestNoReplacementIsPostedForItselfOrAfterTheEnd(t *testing.T) {
 	posts := func(o op) bool { return parsed(t, p, o).postReplacement(ctx, o.raw(), nil) }
 	require.False(t, posts(top))
 	require.True(t, posts(op{Account: "a", Price: 50}))
+	dearer, others := op{Account: "a", Price: 51}, []*admission[any, any]{parsed(t, p, op{Account: "a", Price: 50}), parsed(t, p, top)}
+	require.False(t, parsed(t, p, dearer).postReplacement(ctx, dearer.raw(), others), "an earlier one of its batch bids for the place")
 	poolOf(p).close(ctx, nil)
 	require.False(t, posts(op{Account: "a", Price: 60}))
 }
@@ -275,4 +277,16 @@ func TestLocalFailureAtTheQueueIsNotTakenForAFullPool(t *testing.T) {
 	require.NoError(t, err)
 	_, _, err = parsed(t, p, nth(1)).enqueue(t.Context(), ErrFull)
 	require.ErrorIs(t, err, ledger.ErrLocal)
+}
+
+func TestClosedPoolNamesItsFirstCauseAndKeepsWhatIsDurable(t *testing.T) {
+	ctx := t.Context()
+	p, _ := idlePool(t)
+	entry, err := admit(ctx, p, nth(0))
+	require.NoError(t, err)
+	poolOf(p).close(ctx, store.ErrFailed)
+	poolOf(p).close(ctx, context.Canceled)
+	require.ErrorIs(t, poolOf(p).awaitDurable(ctx, entry), store.ErrFailed)
+	require.NoError(t, poolOf(p).journal.commit(ctx, []change[any]{{entry, addEntry}}, nil))
+	require.NoError(t, poolOf(p).awaitDurable(ctx, entry))
 }

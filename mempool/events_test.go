@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/cell"
 )
 
 func (r *queueRig) tip(ctx context.Context) chain.Tip { return r.now.Load(ctx).fragment.Tip() }
@@ -90,6 +91,11 @@ func TestEventsAndCountsOfQueuedAndReplacedTransactions(t *testing.T) {
 				r.offer(ctx, lane, nil, pending, queued)
 				traced(entered(Pending, pending, false), entered(Queued, queued, false))
 			}
+			first, second := op{Account: "b"}, op{Account: "b", Nonce: 1}
+			r.submit(ctx, nil, first, second)
+			seen = nil
+			r.reject(ctx, errUnfit, first)
+			traced(refused(errUnfit, first, true), entered(Queued, second, true))
 		})
 	})
 }
@@ -108,11 +114,27 @@ func TestMoveIsTracedWithItsBlocks(t *testing.T) {
 			require.Equal(t, Event{Tip: move.To, Move: move}, *last)
 			r.expect(ctx, stays, Included, nil)
 
+			r.leap(ctx, 0, 8)
+			require.Equal(t, Move{From: move.To, To: r.tip(ctx), Added: 8, Count: 1}, last.Move)
+			from = r.tip(ctx)
 			r.leap(ctx, 0, 2)
-			require.NoError(t, r.choose(ctx, move.To, true))
+			require.NoError(t, r.choose(ctx, from, true))
 			r.pause(ctx)
 			require.Equal(t, 2, last.Move.Missing)
 		})
+	})
+}
+
+func TestBidThatEntersWithABlockIsNotTracedAsReturned(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		last := r.traceMoves()
+		p, sync, err := openIdle(ctx, r.cfg)
+		require.NoError(t, err)
+		sync.bids = []*bid[any]{{parsed(t, p, nth(0)).item, false, cell.NewPromise[*local[any]]()}}
+		r.forge(ctx)
+		now := r.now.Load(ctx)
+		require.NoError(t, sync.follow(ctx, target[any]{now.fragment, now.state}))
+		require.Equal(t, Move{From: genesis, To: r.tip(ctx), Added: 1, Count: 1}, last.Move)
 	})
 }
 
@@ -129,13 +151,16 @@ func TestRefusalNamesItsFirstTipUntilThatMayBeGone(t *testing.T) {
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
 		r.cfg.Index = reachedIndex{fixedIndex{}} // so that no refusal is in doubt
 		r.run(ctx, func() {
+			remote := op{Account: "b", Price: 1}
 			r.submit(ctx, nil, nth(0))
-			r.forge(ctx, op{Account: "a"})
+			r.offer(ctx, "peer", nil, remote)
+			r.forge(ctx, op{Account: "a"}, op{Account: "b"})
 			first := r.tip(ctx)
 			r.forge(ctx)
 			require.Equal(t, first, r.status(ctx, nth(0)).At)
 			r.leap(ctx, 0, 8)
 			require.Equal(t, r.tip(ctx), r.status(ctx, nth(0)).At)
+			r.expect(ctx, remote, Unknown, nil)
 		})
 	})
 }

@@ -133,3 +133,17 @@ func TestSkippedBlockOfAnotherChainIncludesNothing(t *testing.T) {
 		})
 	})
 }
+
+func TestOnlyTheJournalEntriesOfALostBlockReturnInTheirOrder(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.run(ctx, func() {
+			ops := []op{{Account: "b"}, {Account: "c"}, {Account: "d"}}
+			r.submit(ctx, nil, nth(0), ops[2], ops[0], ops[1])
+			r.forge(ctx, ops[0], ops[1], op{Account: "a"})
+			r.forge(ctx, ops[2])
+			require.NoError(t, r.choose(ctx, genesis, true))
+			r.pause(ctx)
+			require.Equal(t, append(ops, nth(0)), r.pending(ctx), "the refused entry comes last")
+		})
+	})
+}

@@ -301,7 +301,6 @@ func TestLocalFailureStopsThePoolAndRefusesNothing(t *testing.T) {
 			err := r.try(ctx, func() { r.failure = ledger.ErrLocal; trigger() })
 			require.ErrorIs(t, err, ledger.ErrLocal)
 			require.NotErrorIs(t, err, ErrRefused)
-			require.ErrorIs(t, r.pool.Reject(ctx), ledger.ErrLocal, "a closed pool names the first cause")
 			r.expect(ctx, nth(1), Pending, nil)
 			require.Equal(t, []op{nth(0), nth(1)}, r.pending(ctx))
 			r.expect(ctx, nth(3), Queued, nil)

@@ -3,10 +3,12 @@ package mempool
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -59,6 +61,21 @@ func TestPoolForgetsNothingThatTheIndexLacks(t *testing.T) {
 			r.pause(ctx)
 			r.expect(ctx, nth(1), Unknown, nil)
 		})
+	})
+}
+
+// After a rollback, the history is not in the order of heights.
+func TestForgettingWaitsForTheIndexOfTheHighestBlock(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.cfg.Index = uniformIndex{height: stm.NewVar(chain.BlockNo(1))}
+		_, sync, err := openIdle(ctx, r.cfg)
+		require.NoError(t, err)
+		for _, height := range []chain.BlockNo{1, 2, 1} {
+			sync.history.push(past{at: chain.Tip{BlockNo: height}})
+		}
+		ctx, cancel := env.WithTimeout(ctx, time.Second)
+		defer cancel()
+		require.ErrorIs(t, sync.forget(ctx, 3), context.DeadlineExceeded)
 	})
 }
 

@@ -228,9 +228,12 @@ func TestPassChecksNothingAfterALocalFailure(t *testing.T) {
 
 // The state or the block of a move is gone, because the selection returns to the pool's tip.
 func TestRejectionOutlastsAMoveThatBeginsAgain(t *testing.T) {
-	for _, failure := range []error{ledger.ErrLocal, errNoBlock} {
+	for _, c := range []struct {
+		failure error
+		bid     bool // a bid is a reason of its own for another move
+	}{{ledger.ErrLocal, false}, {errNoBlock, false}, {errNoBlock, true}} {
 		withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
-			rejected, dear := op{Account: "b"}, op{Account: "a", Price: 50}
+			rejected, stays := op{Account: "b"}, nth(0)
 			r.cfg.Ledger = strict{r.cfg.Ledger.(sequenced), func(s *book, _ op) error {
 				if nonce, _ := s.of("pruned"); nonce > 0 {
 					return ledger.ErrLocal
@@ -238,15 +241,18 @@ func TestRejectionOutlastsAMoveThatBeginsAgain(t *testing.T) {
 				return nil
 			}}
 			r.cfg.Tracer = func(ctx context.Context, e Event) {
-				if e.Move.To.BlockNo == 1 { // the next move finds the rejection, the bid and the block
+				if e.Move.To.BlockNo == 1 { // the next move finds both the rejection and the block
 					r.reject(ctx, errUnfit, rejected)
-					require.True(t, parsed(t, r.pool, dear).postReplacement(ctx, dear.raw(), nil))
+					if c.bid {
+						stays.Price = 50
+						require.True(t, parsed(t, r.pool, stays).postReplacement(ctx, stays.raw(), nil))
+					}
 					r.forge(ctx, op{Account: "pruned"})
 				}
 			}
 			r.cfg.Block = func(ctx context.Context, at chain.Point) (chain.Block, error) {
 				if r.tip(ctx).BlockNo == 2 {
-					require.NoError(t, r.choose(ctx, query(ctx, r.pool.Snapshot).Tip, failure == errNoBlock))
+					require.NoError(t, r.choose(ctx, query(ctx, r.pool.Snapshot).Tip, c.failure == errNoBlock))
 				}
 				return r.block(ctx, at)
 			}
@@ -255,7 +261,7 @@ func TestRejectionOutlastsAMoveThatBeginsAgain(t *testing.T) {
 				r.forge(ctx)
 				r.pause(ctx)
 				r.pause(ctx)
-				require.Equal(t, []op{dear}, r.pending(ctx), "after %v", failure)
+				require.Equal(t, []op{stays}, r.pending(ctx), "%+v", c)
 			})
 		})
 	}
@@ -268,4 +274,24 @@ func TestBidThatAlsoReturnsFromABlockIsNotRefused(t *testing.T) {
 	m.giveBack(parsed(t, p, nth(0)).item)
 	m.bids = []*bid[any]{{item: parsed(t, p, nth(0)).item}}
 	require.Empty(t, sync.pass(m, base, nil).refused)
+}
+
+func TestTicketsOfAMoveGrowAndStayWithinThoseReserved(t *testing.T) {
+	ctx := t.Context()
+	p, sync := idlePool(t)
+	m := &move[any, any]{target: target[any]{state: (*book)(nil)}, back: map[chain.Hash]bool{}}
+	for _, account := range []string{"b", "c", "d", "e"} {
+		require.NoError(t, p.Offer(ctx, op{Account: account, Price: 9}.raw()))
+		m.bids = append(m.bids, &bid[any]{item: parsed(t, p, op{Account: "new " + account}).item})
+	}
+	m.giveBack(parsed(t, p, op{Account: "c"}).item) // its dearer rival moves to the front
+	m.parts = []string{AllParts}
+	base, last, err := sync.reserve(ctx, m)
+	require.NoError(t, err)
+	placed := sync.pass(m, base, nil).placed
+	require.Len(t, placed, 8)
+	for i, s := range placed[1:] {
+		require.Greater(t, s.ticket, placed[i].ticket)
+		require.LessOrEqual(t, s.ticket, last)
+	}
 }

@@ -60,6 +60,9 @@ func TestPortableReleasedProgressIsRead(t *testing.T) {
 		ticket, err := r.cfg.Store.Apply(ctx, batch, store.Durable)
 		require.NoError(t, err)
 		require.NoError(t, ticket.Wait(ctx))
+		points, err := loadPoints(r.cfg.Store)
+		require.NoError(t, err)
+		require.Len(t, points, 4)
 		r.run(ctx, func() {
 			r.expectDoubt(ctx, releasedEntries[0])
 			r.expect(ctx, releasedEntries[1], Refused, errNonce)

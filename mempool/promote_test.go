@@ -72,6 +72,15 @@ func TestTransactionWithoutASenderIsNeverQueued(t *testing.T) {
 	})
 }
 
+func TestEntriesWithoutASenderKeepTheirOrder(t *testing.T) {
+	p, sync := idlePool(t)
+	var entries []*kept[any]
+	for _, o := range []op{{Nonce: 1}, {Nonce: 0}} {
+		entries = append(entries, &kept[any]{local: &local[any]{item: parsed(t, p, o).item}})
+	}
+	require.Equal(t, entries, sync.inSequence(entries))
+}
+
 func TestPromotedTransactionCountsForItsLaneUnlessItIsLocal(t *testing.T) {
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
 		r.run(ctx, func() {
@@ -79,6 +88,7 @@ func TestPromotedTransactionCountsForItsLaneUnlessItIsLocal(t *testing.T) {
 			r.submit(ctx, nil, nth(2), nth(0))
 			held, _ := query2(ctx, r.pool.Lane("peer").Held)
 			require.Equal(t, 1, held)
+			require.Empty(t, r.keys(progressMarkPrefix), "a queued transaction has not run")
 		})
 	})
 }

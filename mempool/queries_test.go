@@ -63,6 +63,8 @@ func TestRoomCountsBytesUnlessTransactionsHaveValues(t *testing.T) {
 		require.Equal(t, []bool{true, always, true, always}, query(t.Context(), func(tx *stm.Tx) []bool {
 			return []bool{p.Room(tx, 1000), p.Room(tx, 1001), p.Lane("peer").Room(tx, 400), p.Lane("peer").Room(tx, 401)}
 		}))
+		poolOf(p).cfg.Limits.BytesMax = 1
+		require.Equal(t, !always, isFull(p.Offer(t.Context(), op{Bad: true}.raw())), "room is tested before Parse")
 	}
 }
 

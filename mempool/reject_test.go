@@ -66,6 +66,27 @@ func TestRejectRemovesOnlyPendingTransactions(t *testing.T) {
 	})
 }
 
+// The tracer runs after a move's commit, and before its review of the queue.
+func TestRejectionOfAQueuedOrIncludedTransactionHasNoLaterEffect(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		queued, included := nth(1), op{Account: "b"}
+		r.cfg.Tracer = func(ctx context.Context, e Event) {
+			if e.Move.To.BlockNo == 1 {
+				r.reject(ctx, errUnfit, queued, included)
+				r.forge(ctx, included)
+			}
+		}
+		r.run(ctx, func() {
+			r.submit(ctx, nil, queued, included)
+			r.forge(ctx, nth(0))
+			r.pause(ctx)
+			r.pause(ctx)
+			r.leap(ctx, 1, 1)
+			require.Equal(t, []op{included, queued}, r.pending(ctx))
+		})
+	})
+}
+
 func TestMalformedJournalEntryIsDroppedAndReported(t *testing.T) {
 	mem, malformed := store.NewMemory(), op{Account: "b", Bad: true}
 	put(t, mem, entryKey(0), malformed.raw())
