@@ -228,13 +228,19 @@ func events() []match {
 			})
 		}
 	}
-	group := repeat(func() {
-		g, ctx := errgroup.WithContext(background)
-		for range 4 {
-			g.Go(func() error { _, err := quick(ctx); return err })
-		}
-		_ = g.Wait()
-	})
+	type task = func(context.Context) (int, error)
+	all := func(f task) func(n int) {
+		return contest(func(ctx context.Context, s *registry.Scope) { _, _ = event.All(ctx, s.Go, f, f, f, f) })
+	}
+	group := func(f task) func(n int) {
+		return repeat(func() {
+			g, ctx := errgroup.WithContext(background)
+			for range 4 {
+				g.Go(func() error { _, err := f(ctx); return err })
+			}
+			_ = g.Wait()
+		})
+	}
 	return []match{
 		{"event.Chan rendezvous", []rival{
 			{"", passing(1, func() { _ = meet.Send(background, 1) }, func() { _, _ = meet.Recv(background) })},
@@ -250,11 +256,9 @@ func events() []match {
 				}
 			})},
 		}},
-		{"All of four tasks", []rival{
-			{"", contest(func(ctx context.Context, s *registry.Scope) { _, _ = event.All(ctx, s.Go, quick, quick, quick, quick) })},
-			{"x/sync/errgroup", group},
-		}},
-		{"a plain scope with four tasks", []rival{
+		{"All of four empty tasks", []rival{{"", all(quick)}, {"x/sync/errgroup", group(quick)}}},
+		{"the same, if each uses 3 KB of stack", []rival{{"", all(useStack)}, {"x/sync/errgroup", group(useStack)}}},
+		{"a plain scope with four empty tasks", []rival{
 			{"", repeat(func() {
 				_ = registry.Run(background, func(_ context.Context, s *registry.Scope) error {
 					for range 4 {
@@ -263,7 +267,17 @@ func events() []match {
 					return nil
 				})
 			})},
-			{"x/sync/errgroup", group},
+			{"x/sync/errgroup", group(quick)},
 		}},
 	}
 }
+
+// useStack outgrows the first stack of a goroutine, as most real tasks do. Only the baseline's empty
+// tasks avoid that cost.
+func useStack(context.Context) (int, error) {
+	var frame [3 << 10]byte
+	return first(frame[:]), nil
+}
+
+//go:noinline
+func first(b []byte) int { return int(b[0]) }
