@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
+	"github.com/synodkit/synod/store"
 )
 
 // storeGuard keeps a validator from voting with an older copy of its store, and begins a new era.
@@ -87,14 +88,24 @@ func (g *storeGuard) beginEra(ctx context.Context) (unused bool, _ error) {
 	if err != nil {
 		return false, err
 	}
+	// The refused block must go before the era begins, or a crash would keep it. An era that the protocol
+	// rejects must not cost that block, so it is tried on an empty store first.
+	if err := g.restartOn(ctx, store.NewMemory()); err != nil {
+		return false, err
+	}
 	if err := forgetRefusedBlock(ctx, c.Store, tip); err != nil {
 		return false, err
 	}
-	self := c.Key.Public()
-	_, err = host.Recover(ctx, c.Protocol, host.RecoverConfig{Store: c.Store, Self: consensus.ID(self[:]), Restart: true, Era: c.Era})
-	if err != nil || c.StateSync { // a node that takes a snapshot leaves its own blocks behind
+	if err := g.restartOn(ctx, c.Store); err != nil || c.StateSync { // a node that takes a snapshot leaves its own blocks behind
 		return true, err
 	}
 	begun := origin.Origin{Era: c.Era, Height: uint64(tip.Height), Hash: cmp.Or(tip.Hash, g.identity.genesis.Hash)}
 	return true, begun.Save(ctx, c.Store)
+}
+
+// restartOn makes the next replica on a store run in Config.Era.
+func (g *storeGuard) restartOn(ctx context.Context, st store.Store) error {
+	self := g.config.Key.Public()
+	_, err := host.Recover(ctx, g.config.Protocol, host.RecoverConfig{Store: st, Self: consensus.ID(self[:]), Restart: true, Era: g.config.Era})
+	return err
 }

@@ -290,6 +290,19 @@ func TestNewEraForgetsARefusedBlock(t *testing.T) {
 	require.NotEqual(t, refused, blocks.Encode(b))
 }
 
+func TestRejectedEraKeepsARefusedBlock(t *testing.T) {
+	st := store.NewMemory()
+	u := newUpgradeSite(t, st)
+	u.expectFailure("old", st, upgradeNeeded)
+
+	u.base.Era = 20270104 // a date with too many digits
+	n := u.attached(0, releaseOf(&u.state, "new"), st)
+	require.ErrorIs(t, errorOf(n.guard.open(t.Context())), host.ErrEra)
+	kept, err := st.Get(blockstore.KeyOf(blockstore.PayloadKeys, tipIn(t, st).Decision+1))
+	require.NoError(t, err)
+	require.Equal(t, u.payload, kept)
+}
+
 func TestFormatOfARefusal(t *testing.T) {
 	key, other := sign.PublicKey{0x11}, sign.PublicKey{0x22}
 	record := ballot{
