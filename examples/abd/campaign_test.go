@@ -37,6 +37,7 @@ type cluster struct {
 	history   *history.History
 	registers []*Register // by node; nil until it has started
 	completed int         // the highest number of a request that has succeeded
+	failure   error       // of the last request that has failed
 }
 
 // run is the program of a node.
@@ -70,20 +71,23 @@ func (c *cluster) request(ctx context.Context, node, number int) {
 		err = c.history.Do(ctx, node, "read", func(ctx context.Context) (any, error) {
 			data, err := r.Read(ctx)
 			if err != nil {
-				return nil, history.ErrNothing
+				return nil, errors.Join(history.ErrNothing, err)
 			}
 			return data, nil
 		})
 	}
-	if err == nil {
-		c.completed = max(c.completed, number)
+	if err != nil {
+		c.failure = err
+		return
 	}
+	c.completed = max(c.completed, number)
 }
 
-// progresses requires that a request succeeds after each repair.
+// progresses requires that a request succeeds after each repair. It adds the last failure, since a
+// report shows no errors of calls. That goes on a second line, because shrinking tells failures apart by the first.
 func (c *cluster) progresses(_ *stm.Tx, r campaign.Repair) error {
 	if c.completed < r.FirstRequest {
-		return errors.New("no request has succeeded since the repair")
+		return fmt.Errorf("no request has succeeded since the repair\nthe last failure: %v", c.failure)
 	}
 	return nil
 }
