@@ -55,6 +55,16 @@ func TestStreamsOfALoserEndAsSupplanted(t *testing.T) {
 	})
 }
 
+func TestLinkKeepsTheFirstReasonForItsEnd(t *testing.T) {
+	onMock(t, ExclusiveHost, func(t *testing.T, m *mockHost) {
+		l := m.net.add(m.conn("z1"))
+		first := &GoneError{Code: p2p.CodeSupplanted}
+		require.NoError(t, do(func(tx *stm.Tx) { l.lose(tx, first) }))
+		require.NoError(t, do(func(tx *stm.Tx) { l.lose(tx, new(GoneError)) }))
+		require.Same(t, first, l.gone.Load(t.Context()))
+	})
+}
+
 func TestConnectionThatIsBeingClosedBeatsNoOther(t *testing.T) {
 	onMock(t, ExclusiveHost, func(t *testing.T, m *mockHost) {
 		m.connect("a1 stalled")

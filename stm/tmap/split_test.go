@@ -75,3 +75,22 @@ func TestTableStaysWhileATableBelowItHasEntries(t *testing.T) {
 		return m.Check(tx)
 	}))
 }
+
+// More keys than a bucket holds have one hash, so no table can tell them apart.
+func TestKeysOfOneHashKeepTheOrderOfTheirAddition(t *testing.T) {
+	m := NewBy[int, int](func(int) uint64 { return 7 })
+	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
+		var keys, listed []int
+		for i := range 2 * bucketMax {
+			key := i ^ 5 // neither ascending nor descending
+			m.Set(tx, key, i)
+			keys = append(keys, key)
+		}
+		m.Set(tx, keys[0], -1) // a new value does not move its key
+		for key := range m.All(tx) {
+			listed = append(listed, key)
+		}
+		require.Equal(t, keys, listed)
+		return nil
+	}))
+}
