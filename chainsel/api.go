@@ -26,7 +26,7 @@ type Chain[S any] struct{ db erasedChain }
 // It returns an error that names an invalid field of cfg, a *disk.CorruptError that names the damaged
 // part of the store, [ErrRejected] if the ledger refuses intact stored data, or the error of the store
 // or of ctx. A damaged store is left unchanged. If the store fails to read a snapshot, Open tries an
-// older one, and does not delete the one that it could not read.
+// older one, and the one that it could not read stays until the next snapshot is written.
 func Open[S any](ctx context.Context, s *registry.Scope, cfg Config[S]) (*Chain[S], error) {
 	db, err := openErased(ctx, s, eraseConfig(cfg))
 	if db == nil {

@@ -48,6 +48,7 @@ type keeper[S any] struct {
 	kept    *stm.Var[chain.Tip]                   // of the newest snapshot; set by the task that writes them
 	last    chain.BlockNo                         // of the newest that was due; belongs to the selection task
 	useless []chain.BlockNo                       // what Open could not use
+	skipped []chain.BlockNo                       // what Open could not read, until the next snapshot or jump; under writing
 
 	writing  *gate.Semaphore           // held while a snapshot is written, here or by a jump
 	floor    *stm.Var[chain.BlockNo]   // no snapshot needs a block or a state below it
@@ -66,7 +67,7 @@ func newKeeper[S any](cfg *Config[S], r *resumption[S]) *keeper[S] {
 		disk: r.disk, encode: cfg.Encode, every: chain.BlockNo(cfg.SnapshotEvery), emit: cfg.Tracer.Emit,
 		next: cell.NewMailbox(1, func(*snapshot[S]) struct{} { return struct{}{} }, newest).Label("chainsel.next"),
 		kept: stm.NewVar(r.used).Label("chainsel.kept"),
-		last: last, useless: r.useless, states: cfg.States, atTip: cfg.SaveTip,
+		last: last, useless: r.useless, skipped: r.skipped, states: cfg.States, atTip: cfg.SaveTip,
 		writing: gate.NewSemaphore(1).Label("chainsel.writing"),
 		now:     cfg.SaveNow, retain: chain.BlockNo(min(cfg.RetainStates, cmp.Or(cfg.Retain, cfg.RetainStates))),
 		floor:   stm.NewVar(chain.BlockNo(0)).Label("chainsel.floor"),
@@ -184,12 +185,15 @@ func (k *keeper[S]) supplant(b *store.Batch, s *snapshot[S]) error {
 		return err
 	}
 	stored = slices.DeleteFunc(stored, func(old disk.Snapshot) bool {
-		stale := old.At.BlockNo != s.at.BlockNo && rolledBack(k.disk, old)
+		// One that may still be unreadable must not take the place of the one that Open has used.
+		skipped := slices.Contains(k.skipped, old.At.BlockNo)
+		stale := old.At.BlockNo != s.at.BlockNo && (skipped || rolledBack(k.disk, old))
 		if stale {
 			k.disk.Drop(b, old.At.BlockNo)
 		}
 		return stale
 	})
+	k.skipped = nil
 	final, atEnd := snapshotsKept, s.at.BlockNo > s.anchor
 	if !atEnd {
 		final--

@@ -28,6 +28,7 @@ type resumption[S any] struct {
 	rejected error           // the first such cause that is an ErrRejected
 	useless  []chain.BlockNo // snapshots that could not be
 	unread   error           // the last failure of the store that made Open pass over a snapshot
+	skipped  []chain.BlockNo // snapshots that such failures made it pass over
 }
 
 // resume reads the stored chain and checks it: links, headers, bodies, and what the ledger says; from the newest snapshot that is of use, or all
@@ -87,8 +88,8 @@ func (r *resumption[S]) near(ctx context.Context) (*selection[S], error) {
 		if r.rejected == nil && errors.Is(err, ErrRejected) {
 			r.rejected = err
 		}
-		if isReadFailure(err) { // the snapshot may be intact, so it stays for the next Open
-			r.unread = err
+		if isReadFailure(err) { // the snapshot may be intact, so it stays until another is written
+			r.skipped, r.unread = append(r.skipped, s.At.BlockNo), err
 		} else {
 			r.useless, r.cause = append(r.useless, s.At.BlockNo), err
 		}
