@@ -9,6 +9,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,12 +41,16 @@ type faulty struct {
 	unread  string // the kind of key that the failed read was for
 	stop    func()
 	observe func(*store.Batch, store.Durability)
+
+	counting sync.Mutex // both tasks of an open chain count down
 }
 
 func (f *faulty) strikes(how string) bool {
 	if f.how != how {
 		return false
 	}
+	f.counting.Lock()
+	defer f.counting.Unlock()
 	f.left--
 	return f.left == 0
 }

@@ -223,7 +223,7 @@ func TestLimitIsReportedForAMinute(t *testing.T) {
 		}
 		time.Sleep(time.Minute - 1)
 		require.ErrorIs(t, reached(), network.ErrResourceLimitExceeded)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		require.NoError(t, reached())
 	})
 }
