@@ -73,7 +73,7 @@ func TestWhatNoDecoderAcceptsIsCanonicalButDoesNotParse(t *testing.T) {
 	require.Error(t, Parse(p, &over{}))
 }
 
-// FuzzMessages tries the spoilt samples at once, and the samples themselves as seeds.
+// FuzzMessages decodes corrupt variants of the samples at once, and adds the samples as seeds.
 func FuzzMessagesReachTheDecoderOfTheirTag(f *testing.F) {
 	p, made := counting(), 0
 	p.Messages[0].New = func() table.Message {
