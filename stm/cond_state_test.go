@@ -78,9 +78,9 @@ func TestOnlyTheSecondWaiterOfACondQueues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newTokenPool()
 		first := parkIn(bg, p.take)
-		require.Nil(t, p.some.first)
+		require.False(t, p.queued())
 		second := parkIn(bg, p.take)
-		require.NotNil(t, p.some.first)
+		require.True(t, p.queued())
 		set(t, p.free, 2)
 		require.True(t, first() && second())
 		p.requireIdle(t)
@@ -112,7 +112,7 @@ func TestInstantOutsideThePredicateStillEndsAWaitInAQueue(t *testing.T) {
 			tx.Check(p.some.Holds(tx) || !tx.Now().Before(at))
 			return nil
 		})
-		require.NotNil(t, p.some.first)
+		require.True(t, p.queued())
 		pass(time.Second)
 		require.True(t, ended())
 		p.requireIdle(t)

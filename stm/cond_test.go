@@ -47,6 +47,14 @@ func (p *tokenPool) requireIdle(t *testing.T) {
 	require.Nil(t, p.some.first)
 }
 
+// queued reports whether a waiter is in the queue. It takes the lock, because nothing else orders
+// this read before the write of a waiter that a timer wakes later.
+func (p *tokenPool) queued() bool {
+	p.some.mu.Lock()
+	defer p.some.mu.Unlock()
+	return p.some.first != nil
+}
+
 // parkIn starts a transaction in a synctest bubble, lets it park, and returns whether it has ended.
 func parkIn(ctx context.Context, body func(*Tx) error) (ended func() bool) {
 	var done atomic.Bool
