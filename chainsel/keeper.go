@@ -47,8 +47,8 @@ type keeper[S any] struct {
 	next    *cell.Mailbox[struct{}, *snapshot[S]] // to be written: put by the selection task, the newest in the place of one that waits
 	kept    *stm.Var[chain.Tip]                   // of the newest snapshot; set by the task that writes them
 	last    chain.BlockNo                         // of the newest that was due; belongs to the selection task
-	useless []chain.BlockNo                       // what Open could not use
-	skipped []chain.BlockNo                       // what Open could not read, until the next snapshot or jump; under writing
+	useless []chain.BlockNo                       // what Open could not use, until the next snapshot or jump; under writing
+	skipped []chain.BlockNo                       // what Open could not read; likewise
 
 	writing  *gate.Semaphore           // held while a snapshot is written, here or by a jump
 	floor    *stm.Var[chain.BlockNo]   // no snapshot needs a block or a state below it
@@ -118,6 +118,16 @@ func (k *keeper[S]) start(ctx context.Context, s *registry.Scope, due *snapshot[
 
 // run ends with ctx, or with the first failure of the store. First it deletes what Open could not use, and what a crash left.
 func (k *keeper[S]) run(ctx context.Context) error {
+	err := k.writing.With(ctx, 1, k.dropUseless)
+	for err == nil {
+		err = k.next.Work(ctx, k.keepUnlessPassed)
+	}
+	return err
+}
+
+// dropUseless deletes what Open could not use, and the chunks without a manifest. The caller holds writing,
+// because a jump may store its only snapshot under one of these numbers.
+func (k *keeper[S]) dropUseless(ctx context.Context) error {
 	b := new(store.Batch)
 	for _, n := range k.useless {
 		k.disk.Drop(b, n)
@@ -127,11 +137,7 @@ func (k *keeper[S]) run(ctx context.Context) error {
 			return fmt.Errorf("chainsel: deleting a snapshot: %w", err)
 		}
 	}
-	err := k.writing.With(ctx, 1, k.disk.Sweep)
-	for err == nil {
-		err = k.next.Work(ctx, k.keepUnlessPassed)
-	}
-	return err
+	return k.disk.Sweep(ctx)
 }
 
 // keepUnlessPassed skips a snapshot that was due before a jump.
@@ -158,6 +164,7 @@ func (k *keeper[S]) keep(ctx context.Context, s *snapshot[S]) error {
 	if err != nil {
 		return fmt.Errorf("chainsel: storing a snapshot of %v: %w", s.at, err)
 	}
+	k.useless, k.skipped = nil, nil // only now: if a stop refuses the batch, the last snapshot drops them
 	if err := stm.Do(ctx, func(tx *stm.Tx) error { k.kept.Set(tx, s.at); return nil }); err != nil {
 		return err
 	}
@@ -185,15 +192,14 @@ func (k *keeper[S]) supplant(b *store.Batch, s *snapshot[S]) error {
 		return err
 	}
 	stored = slices.DeleteFunc(stored, func(old disk.Snapshot) bool {
-		// One that may still be unreadable must not take the place of the one that Open has used.
-		skipped := slices.Contains(k.skipped, old.At.BlockNo)
-		stale := old.At.BlockNo != s.at.BlockNo && (skipped || rolledBack(k.disk, old))
+		// One that Open has passed over must not take the place of the one that it has used.
+		passed := slices.Contains(k.skipped, old.At.BlockNo) || slices.Contains(k.useless, old.At.BlockNo)
+		stale := old.At.BlockNo != s.at.BlockNo && (passed || rolledBack(k.disk, old))
 		if stale {
 			k.disk.Drop(b, old.At.BlockNo)
 		}
 		return stale
 	})
-	k.skipped = nil
 	final, atEnd := snapshotsKept, s.at.BlockNo > s.anchor
 	if !atEnd {
 		final--

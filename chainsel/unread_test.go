@@ -2,12 +2,15 @@ package chainsel
 
 import (
 	"bytes"
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/store"
 )
 
@@ -53,5 +56,66 @@ func TestNextSnapshotSupplantsOneThatOpenCouldNotRead(t *testing.T) {
 			}
 			require.Equal(t, c.want, snapshotsOf(t, mem))
 		})
+	}
+}
+
+// savedAt configures a stored chain of counted blocks that begins at block 2, with more snapshots.
+// The last one is of the tip.
+func savedAt(t *testing.T, numbers ...int) (Config[tallied], *store.Memory) {
+	mem, blocks := store.NewMemory(), counted(numbers[len(numbers)-1])
+	cfg := begunAt(t, config(mem), blocks[:2])
+	stepped(t, cfg, blocks[2:]...)
+	cfg.RetainStates = len(blocks) // so that no snapshot supplants another
+	for _, n := range numbers {
+		saveAt(t, cfg, blocks[:n])
+	}
+	cfg.RetainStates = 0
+	return cfg, mem
+}
+
+func TestLastSnapshotAfterAnEarlyStopKeepsTheOneThatOpenUsed(t *testing.T) {
+	blocks := counted(10)
+	for _, fault := range []string{"unreadable", "damaged"} {
+		t.Run(fault, func(t *testing.T) {
+			cfg, mem := savedAt(t, 3, 4)
+			stepped(t, cfg, blocks[4:]...)
+			for _, n := range []chain.BlockNo{3, 4} {
+				if key := cfg.disk().ChunkKey(n, 0); fault == "damaged" {
+					put(t, mem, key, nil)
+				} else {
+					cfg.Store = unreadableKey{cfg.Store, key}
+				}
+			}
+			st := &faulty{Store: cfg.Store, how: refusedWrite}
+			cfg.Store = st
+			k := stepped(t, cfg).c.keeper
+			require.Equal(t, []int{4, 3, 2}, snapshotsOf(t, mem))
+
+			st.left = 2 // the chunk passes, and the manifest is refused, as it is after a stop
+			require.ErrorIs(t, k.keep(t.Context(), &snapshot[any]{tipOf(blocks[:5]), stateAfter(blocks[:5]), 5}), errBroken)
+			require.NoError(t, k.keep(t.Context(), &snapshot[any]{tipOf(blocks), stateAfter(blocks), 5}))
+			require.Equal(t, []int{10, 2}, snapshotsOf(t, mem))
+		})
+	}
+}
+
+func TestJumpRightAfterOpenKeepsItsSnapshot(t *testing.T) {
+	blocks := counted(8)
+	for _, damaged := range []chain.BlockNo{7, 8} {
+		cfg, mem := savedAt(t, int(damaged))
+		stepped(t, cfg, blocks[damaged:]...)
+		put(t, mem, cfg.disk().ChunkKey(damaged, 0), nil)
+		s := stepped(t, cfg)
+		require.NoError(t, s.jump(t.Context(), compactSnapshot(blocks)))
+		require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+			return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
+				err := s.c.keeper.start(ctx, scope, nil) // the jump has overtaken the task
+				pause(t, ctx)
+				return err
+			})
+		}).Err)
+		tip, err := reopen(cfg)
+		require.NoError(t, err, damaged)
+		require.Equal(t, tipOf(blocks), tip)
 	}
 }
