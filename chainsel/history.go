@@ -104,6 +104,7 @@ func (h history[S]) nearest(ctx context.Context, n chain.BlockNo) (at chain.Tip,
 		return at, state, err
 	}
 	cause := errors.New("no state is saved")
+	var unread error
 	for _, s := range all {
 		switch {
 		case s.At.BlockNo > n:
@@ -112,10 +113,16 @@ func (h history[S]) nearest(ctx context.Context, n chain.BlockNo) (at chain.Tip,
 			if state, cause = restored(ctx, h.cfg, h.disk, s); cause == nil || errors.Is(cause, ledger.ErrLocal) {
 				return s.At, state, cause
 			}
+			if isReadFailure(cause) {
+				unread = cause
+			}
 		}
 	}
 	if h.fromGenesis && h.disk.Base == 0 {
 		return h.cfg.Genesis, h.cfg.Initial, nil
+	}
+	if unread != nil { // the state may be intact, so the caller must not take it for pruned
+		return at, state, fmt.Errorf("chainsel: reading a snapshot for height %d: %w", n, unread)
 	}
 	return at, state, fmt.Errorf("%w: the state at height %d is not retained: %w", ErrNotFound, n, cause)
 }

@@ -119,3 +119,32 @@ func TestJumpRightAfterOpenKeepsItsSnapshot(t *testing.T) {
 		require.Equal(t, tipOf(blocks), tip)
 	}
 }
+
+func TestFailedReadIsNotReportedAsAMissingState(t *testing.T) {
+	cfg, mem := savedAt(t, 10)
+	c := stepped(t, cfg).c
+	for name, call := range map[string]func(n chain.BlockNo) error{
+		"StateAt": func(n chain.BlockNo) error {
+			_, _, err := c.stateAt(t.Context(), n)
+			return err
+		},
+		"StoredState": func(n chain.BlockNo) error {
+			_, _, err := StoredState(t.Context(), cfg, n)
+			return err
+		},
+		"Rewind": func(n chain.BlockNo) error {
+			_, err := Rewind(t.Context(), cfg, n, 10)
+			return err
+		},
+	} {
+		d := cfg.disk()
+		for _, key := range [][]byte{d.Key('h', 2), d.Key('b', 2), d.ChunkKey(2, 0)} {
+			cfg.Store = unreadableKey{mem, key}
+			c.disk.Store = cfg.Store
+			require.ErrorIs(t, call(1), ErrNotFound, name)
+			err := call(3)
+			require.ErrorIs(t, err, errBroken, name)
+			require.NotErrorIs(t, err, ErrNotFound, name)
+		}
+	}
+}
