@@ -49,3 +49,17 @@ func TestDrainedMailboxKeepsNoKeys(t *testing.T) {
 	require.Nil(t, state.busy)
 	require.Nil(t, state.order.keys)
 }
+
+func TestFifoKeepsItsOrderAtEveryLength(t *testing.T) {
+	var q fifo[int]
+	for want, pushed := 0, 0; want < 200; want++ {
+		for ; pushed < min(2*want+2, 200); pushed++ {
+			q = q.push(pushed)
+		}
+		got, rest, ok := q.pop()
+		require.True(t, ok)
+		require.Equal(t, want, got)
+		q = rest
+	}
+	require.Zero(t, q)
+}

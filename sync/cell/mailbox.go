@@ -79,7 +79,7 @@ func (m *Mailbox[K, T]) Put(tx *stm.Tx, v T) (lost prop.Lost[T], err error) {
 		p.size++
 		m.setMergeable(tx, k, true)
 		if !m.isBusy(&p, k) {
-			p.order = p.order.push(m.seed, k)
+			p.order = p.order.push(k)
 		}
 	}
 	p.waiting = p.waiting.with(m.seed, k, v)
@@ -125,7 +125,7 @@ func (m *Mailbox[K, T]) next(tx *stm.Tx) (v T, next *post[K, T], err error) {
 		return v, nil, err
 	}
 	p := *m.state.Get(tx)
-	k, rest, ok := p.order.pop(m.seed)
+	k, rest, ok := p.order.pop()
 	if !ok {
 		return v, nil, prop.ErrClosed
 	}
@@ -144,7 +144,7 @@ func (m *Mailbox[K, T]) Done(tx *stm.Tx, k K) {
 	}
 	p.busy = p.busy.without(m.seed, k)
 	if _, waits := p.waiting.get(m.seed, k); waits {
-		p.order = p.order.push(m.seed, k)
+		p.order = p.order.push(k)
 	}
 	m.state.Set(tx, &p)
 }
