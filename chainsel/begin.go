@@ -108,7 +108,10 @@ func (c *database[S]) openOffer(ctx context.Context, depth int) (s chain.Snapsho
 	}
 	anchor, tip := sel.Fragment.Anchor().BlockNo, sel.Tip().BlockNo
 	for _, x := range append(c.standingOffers(ctx, tip), stored...) {
-		if n := x.At.BlockNo; x.Err != nil || n > anchor || depth < 0 || n+chain.BlockNo(depth) > tip || rolledBack(c.disk, x) {
+		if n := x.At.BlockNo; x.Err != nil || n > anchor || depth < 0 || n+chain.BlockNo(depth) > tip {
+			continue
+		}
+		if replaced, _ := rolledBack(c.disk, x); replaced {
 			continue
 		}
 		s.Bytes, s.State = x.Bytes, c.disk.State(x)

@@ -191,10 +191,13 @@ func (k *keeper[S]) supplant(b *store.Batch, s *snapshot[S]) error {
 	if err != nil {
 		return err
 	}
+	inDoubt := map[chain.BlockNo]bool{}
 	stored = slices.DeleteFunc(stored, func(old disk.Snapshot) bool {
 		// One that Open has passed over must not take the place of the one that it has used.
 		passed := slices.Contains(k.skipped, old.At.BlockNo) || slices.Contains(k.useless, old.At.BlockNo)
-		stale := old.At.BlockNo != s.at.BlockNo && (passed || rolledBack(k.disk, old))
+		replaced, unknown := rolledBack(k.disk, old)
+		inDoubt[old.At.BlockNo] = unknown
+		stale := old.At.BlockNo != s.at.BlockNo && (passed || replaced)
 		if stale {
 			k.disk.Drop(b, old.At.BlockNo)
 		}
@@ -210,7 +213,9 @@ func (k *keeper[S]) supplant(b *store.Batch, s *snapshot[S]) error {
 		case n == s.at.BlockNo:
 		case n > s.anchor && (!atEnd || oldest || k.atTip):
 		case n <= s.anchor && final > 0:
-			final--
+			if !inDoubt[n] { // or else it stays, but must not count as a fallback
+				final--
+			}
 		case k.retain > 0 && (i == 0 || stored[i-1].At.BlockNo+k.retain > s.at.BlockNo): // the next one is too new
 		default:
 			k.disk.Drop(b, n)
@@ -220,13 +225,16 @@ func (k *keeper[S]) supplant(b *store.Batch, s *snapshot[S]) error {
 }
 
 // rolledBack reports whether the chain has another block than that of a snapshot, which can happen
-// to one from the end of a run.
-func rolledBack(d disk.Chain, s disk.Snapshot) bool {
+// to one from the end of a run. That is unknown if the manifest is damaged, or the store fails to read the header.
+func rolledBack(d disk.Chain, s disk.Snapshot) (replaced, unknown bool) {
 	if s.Err != nil {
-		return false
+		return false, true
 	}
 	h, err := d.Header(s.At.BlockNo)
-	return err == nil && h.Tip() != s.At
+	if err != nil {
+		return false, isReadFailure(err)
+	}
+	return h.Tip() != s.At, false
 }
 
 // lastSaveTimeout bounds States.Save at the end of the scope.

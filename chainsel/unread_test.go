@@ -148,3 +148,33 @@ func TestFailedReadIsNotReportedAsAMissingState(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotInDoubtDisplacesNoOther(t *testing.T) {
+	blocks := counted(12)
+	for name, doubt := range map[string]func(k *keeper[any], mem *store.Memory, n chain.BlockNo){
+		"its header is unreadable": func(k *keeper[any], _ *store.Memory, n chain.BlockNo) {
+			k.disk.Store = unreadableKey{k.disk.Store, k.disk.Key('h', n)} // so it may have been rolled back
+		},
+		"its manifest is damaged": func(k *keeper[any], mem *store.Memory, n chain.BlockNo) {
+			put(t, mem, k.disk.Key('m', n), []byte("damaged"))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg, mem := savedAt(t, 3, 4)
+			k := stepped(t, cfg, blocks[4:]...).c.keeper
+			doubt(k, mem, 3)
+			doubt(k, mem, 4)
+			keep := func(n int, anchor chain.BlockNo) (left []int) {
+				require.NoError(t, k.keep(t.Context(), &snapshot[any]{tipOf(blocks[:n]), stateAfter(blocks[:n]), anchor}))
+				all, err := k.disk.Snapshots()
+				require.NoError(t, err)
+				for _, s := range all {
+					left = append(left, int(s.At.BlockNo))
+				}
+				return left
+			}
+			require.Equal(t, []int{10, 4, 3, 2}, keep(10, 5))
+			require.Equal(t, []int{12, 10}, keep(12, 12), "they go once others have taken their place")
+		})
+	}
+}
