@@ -83,7 +83,7 @@ func openHistory(cfg *Config[any]) (h history[any], ends disk.Ends, err error) {
 
 // replay returns the state after block last. It uses no snapshot above block trusted.
 func (h history[S]) replay(ctx context.Context, trusted, last chain.BlockNo) (chain.Tip, S, error) {
-	at, state, err := h.nearest(ctx, trusted)
+	at, state, unread, err := h.nearest(ctx, trusted)
 	for err == nil && at.BlockNo < last {
 		var header *chain.Header
 		if header, err = h.disk.Header(at.BlockNo + 1); err != nil {
@@ -94,37 +94,40 @@ func (h history[S]) replay(ctx context.Context, trusted, last chain.BlockNo) (ch
 			state, err = reapplied(h.cfg, h.disk, state, header)
 		}
 	}
+	if unread != nil && (errors.Is(err, ErrRejected) || errors.Is(err, ledger.ErrHalt)) {
+		err = unread // a ledger need not know the rules of the blocks before that snapshot
+	}
 	return at, state, err
 }
 
-// nearest returns the newest state at or below a height that needs no replay.
-func (h history[S]) nearest(ctx context.Context, n chain.BlockNo) (at chain.Tip, state S, _ error) {
+// nearest returns the newest state at or below a height that needs no replay. unread is the store's
+// failure, if one has made it pass over a snapshot.
+func (h history[S]) nearest(ctx context.Context, n chain.BlockNo) (at chain.Tip, state S, unread, _ error) {
 	all, err := h.disk.Snapshots()
 	if err != nil {
-		return at, state, err
+		return at, state, nil, err
 	}
 	cause := errors.New("no state is saved")
-	var unread error
 	for _, s := range all {
 		switch {
 		case s.At.BlockNo > n:
 			cause = fmt.Errorf("the oldest saved state is that of height %d", s.At.BlockNo)
 		case h.cfg.States == nil || h.cfg.saved(s): // with States, Decode would replace them
 			if state, cause = restored(ctx, h.cfg, h.disk, s); cause == nil || errors.Is(cause, ledger.ErrLocal) {
-				return s.At, state, cause
+				return s.At, state, unread, cause
 			}
 			if isReadFailure(cause) {
-				unread = cause
+				unread = fmt.Errorf("chainsel: reading a snapshot for height %d: %w", n, cause)
 			}
 		}
 	}
 	if h.fromGenesis && h.disk.Base == 0 {
-		return h.cfg.Genesis, h.cfg.Initial, nil
+		return h.cfg.Genesis, h.cfg.Initial, unread, nil
 	}
 	if unread != nil { // the state may be intact, so the caller must not take it for pruned
-		return at, state, fmt.Errorf("chainsel: reading a snapshot for height %d: %w", n, unread)
+		return at, state, nil, unread
 	}
-	return at, state, fmt.Errorf("%w: the state at height %d is not retained: %w", ErrNotFound, n, cause)
+	return at, state, nil, fmt.Errorf("%w: the state at height %d is not retained: %w", ErrNotFound, n, cause)
 }
 
 func (c *Config[S]) keepsTipOnly() bool { return c.SaveTip && c.States != nil && c.RetainStates > 0 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
@@ -176,5 +177,33 @@ func TestSnapshotInDoubtDisplacesNoOther(t *testing.T) {
 			require.Equal(t, []int{10, 4, 3, 2}, keep(10, 5))
 			require.Equal(t, []int{12, 10}, keep(12, 12), "they go once others have taken their place")
 		})
+	}
+}
+
+// laterRules is a ledger that fails on the first block.
+type laterRules struct{ err error }
+
+func (l laterRules) Apply(s tallied, b chain.Block) (tallied, error) {
+	if b.Header.BlockNo() == 1 {
+		return s, l.err
+	}
+	return tally{}.Apply(s, b)
+}
+
+func TestFailedReadIsNotBlamedOnTheFirstBlocks(t *testing.T) {
+	for _, refusal := range []error{errBad, ledger.ErrHalt} {
+		mem, blocks := store.NewMemory(), counted(6)
+		cfg := compact(config(mem))
+		stepped(t, cfg, blocks...)
+		saveAt(t, cfg, blocks[:4])
+		cfg.Ledger = laterRules{refusal}
+		_, _, err := StoredState(t.Context(), cfg, 5)
+		require.NoError(t, err)
+
+		cfg.Store = unreadableKey{mem, cfg.disk().ChunkKey(4, 0)}
+		_, err = Rewind(t.Context(), cfg, 5, 6)
+		require.ErrorIs(t, err, errBroken)
+		require.NotErrorIs(t, err, ErrRejected)
+		require.NotErrorIs(t, err, ledger.ErrHalt)
 	}
 }
