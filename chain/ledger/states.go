@@ -22,7 +22,8 @@ type States[S any] interface {
 	// saved before, and replaces it. An error stops the node.
 	Save(ctx context.Context, at chain.Tip, s S) error
 
-	// Load returns a state that was saved and not released.
+	// Load returns a state that was saved and not released. Wrap [ErrLocal] in the error of a failed
+	// read. After any other error the node takes the state for lost, and may forget it.
 	Load(ctx context.Context, at chain.Tip) (S, error)
 
 	// Release allows the states of all heights below before to be deleted.
