@@ -153,7 +153,7 @@ func TestProposerPrefersAHeaderToJudgedExtensions(t *testing.T) {
 		}
 		require.NoError(t, a.voting.addVotes(ctx, v))
 	}
-	a.voting.keepVerdicts(ctx, given)
+	a.voting.keepVerdicts(ctx, given, nil)
 	votes, err := stm.Query(ctx, func(tx *stm.Tx) []blocks.Vote {
 		votes, _ := a.lastVotes(tx, s)
 		return votes

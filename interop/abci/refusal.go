@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/store"
@@ -22,6 +24,30 @@ type ballot struct {
 	// All validators restart at an upgrade. Without the verdicts, every proposer would pass on a rejected
 	// extension, and an application that trusts VerifyVoteExtension would never get another block.
 	Verdicts verdicts
+
+	// The others send their votes again after the upgrade, and a faulty one may send another extension.
+	// Judged is nil until the ballot is stored.
+	Judged extensionHashes
+}
+
+// extensionHashes identifies the extension that a stored verdict is about.
+type extensionHashes map[sign.PublicKey]chain.Hash
+
+// hashJudged returns the hashes of the held extensions that a ballot has a verdict on.
+func (vt *voting) hashJudged(ctx context.Context, cast ballot) extensionHashes {
+	held, hashes := vt.votes.Load(ctx), extensionHashes{}
+	for key := range cast.Verdicts {
+		if v := held[key]; v.Block == cast.Own.Block { // or its signer has gone on to a later block
+			hashes[key] = chain.HashOf(v.Extension)
+		}
+	}
+	return hashes
+}
+
+// covers reports whether the verdict on a vote's signer is about that vote's extension. It always is if
+// the verdict was given since the start, because addVotes keeps the first extension.
+func (hs extensionHashes) covers(v blocks.Vote) bool {
+	return hs == nil || hs[v.Key] == chain.HashOf(v.Extension)
 }
 
 // noteRefusal stores a block that FinalizeBlock has refused. The host applies a decision whose payload is
@@ -29,6 +55,9 @@ type ballot struct {
 func (x *executor) noteRefusal(ctx context.Context, s blocks.State, payload []byte, cast ballot) error {
 	w := x.blocks.Writer()
 	if cast.Own.Block.Extended { // it comes first, so that no crash leaves the payload without it
+		if cast.Judged == nil {
+			cast.Judged = x.voting.hashJudged(ctx, cast)
+		}
 		w.Put(ctx, []byte(blockstore.RefusedKey), blocks.Encode(cast))
 	}
 	w.Put(ctx, blockstore.KeyOf(blockstore.PayloadKeys, s.Decision), payload)

@@ -311,13 +311,15 @@ func TestFormatOfARefusal(t *testing.T) {
 			Signature: []byte{7}, Extension: []byte{8}, ExtensionSignature: []byte{9}, Result: blocks.VoteResult{Signature: []byte{10}},
 		},
 		Verdicts: verdicts{key: true, other: false},
+		Judged:   extensionHashes{key: {0x77}},
 	}
 	array := func(first string) string { return "5820" + first + strings.Repeat("00", 31) }
-	pinned := "82" + "86" + array("11") +
+	pinned := "83" + "86" + array("11") +
 		"85" + "03" + "04" + array("55") + "f5" + array("66") + // the block
 		"4107" + "4108" + "4109" +
 		"84" + "00" + array("00") + "40" + "410a" + // the result
-		"a2" + array("11") + "f5" + array("22") + "f4"
+		"a2" + array("11") + "f5" + array("22") + "f4" +
+		"a1" + array("11") + array("77")
 	require.Equal(t, "abci/refused", blockstore.RefusedKey)
 	require.Equal(t, pinned, hex.EncodeToString(blocks.Encode(record)))
 
@@ -330,13 +332,55 @@ func TestFormatOfARefusal(t *testing.T) {
 }
 
 func TestLargestAndEmptyBallotsDecode(t *testing.T) {
-	largest := ballot{Own: blocks.Vote{Extension: make([]byte, blocks.ExtensionBytesMax)}, Verdicts: verdicts{}}
+	largest := ballot{Own: blocks.Vote{Extension: make([]byte, blocks.ExtensionBytesMax)}, Verdicts: verdicts{}, Judged: extensionHashes{}}
 	for i := range consensus.MembersMax {
-		largest.Verdicts[sign.PublicKey{byte(i), byte(i >> 8)}] = true
+		key := sign.PublicKey{byte(i), byte(i >> 8)}
+		largest.Verdicts[key], largest.Judged[key] = true, chain.Hash{}
 	}
 	for _, record := range []ballot{largest, {}} {
 		var decoded ballot
 		require.NoError(t, chain.Unmarshal(blocks.Encode(record), &decoded))
 		require.Len(t, decoded.Verdicts, len(record.Verdicts))
+		require.Len(t, decoded.Judged, len(record.Judged))
+	}
+}
+
+// The votes of the others are not stored, so a faulty validator can send another extension after the upgrade.
+func TestStoredAcceptanceCoversOnlyTheJudgedExtension(t *testing.T) {
+	for later, passedOn := range map[string]bool{"old": true, "bad": false} {
+		t.Run(later, func(t *testing.T) {
+			ctx, st := t.Context(), store.NewMemory()
+			u := newUpgradeSite(t, st)
+			send := func(a *adapter, id blocks.BlockID, result blocks.VoteResult, extensions ...string) {
+				for i, extension := range extensions {
+					v := testVote(a.rules, i+1, id)
+					v.Extension, v.Result = []byte(extension), result
+					require.NoError(t, a.voting.addVotes(ctx, v))
+				}
+			}
+			for _, last := range []string{"old", later} { // a supervisor starts the old release a second time
+				a := u.attached(0, releaseOf(&u.state, "old"), st).caughtUp(t)
+				b, err := a.rules.NextBlock(a.view.Load(ctx), u.payload)
+				require.NoError(t, err)
+				send(a, a.view.Load(ctx).IDOf(b), blocks.VoteResult{}, "old", "old", last)
+				require.ErrorContains(t, a.decide(ctx, u.payload), upgradeNeeded)
+			}
+
+			a := u.attached(0, releaseOf(&u.state, "new"), st).caughtUp(t)
+			require.NoError(t, a.decide(ctx, u.payload))
+			s := a.view.Load(ctx)
+			send(a, s.LastID(), blocks.VoteResult{Signed: 1, State: s.BlockDigest()}, "old", "old", later)
+			votes, err := stm.Query(ctx, func(tx *stm.Tx) []blocks.Vote {
+				votes, _ := a.lastVotes(tx, s)
+				return votes
+			})
+			require.NoError(t, err)
+			signers := map[sign.PublicKey]bool{}
+			for _, v := range votes {
+				signers[v.Key] = true
+			}
+			require.True(t, signers[testKey(1).Public()])
+			require.Equal(t, passedOn, signers[testKey(3).Public()], "whether PrepareProposal gets the last extension")
+		})
 	}
 }
