@@ -15,7 +15,7 @@ import (
 
 // With optimistic execution, the Cosmos SDK executes each block that ProcessProposal accepts, and
 // FinalizeBlock returns those results if it gets the same hash. A later ProcessProposal discards the
-// writes, and from v0.55 on PrepareProposal cancels the execution. Only an acceptance replaces the hash.
+// writes, and from v0.54 on PrepareProposal cancels the execution. Only an acceptance replaces the hash.
 // After a rejected or withdrawn proposal the accepted block is therefore displaced: FinalizeBlock would
 // commit it without its writes, or fail.
 //

@@ -43,7 +43,8 @@ func refillAtRecheck(app *runtime.App) {
 	app.SetAnteHandler(func(ctx sdk.Context, tx sdk.Tx, simulate bool) (sdk.Context, error) {
 		ctx, err := ante(ctx, tx, simulate)
 		if err == nil && ctx.IsReCheckTx() {
-			_ = app.Mempool().Insert(ctx, tx) // a mempool may refuse one that it has
+			_ = app.Mempool().Remove(tx)      // or the priority mempool skips it once its priority has risen
+			_ = app.Mempool().Insert(ctx, tx) // if the mempool is full, the next recheck tries again
 		}
 		return ctx, err
 	})
