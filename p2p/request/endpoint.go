@@ -61,6 +61,9 @@ func NewEndpoint[Q, A any](ctx context.Context, s *registry.Scope, network p2p.N
 }
 
 // Session carries the calls in both directions, while mesh.Run runs it on the endpoint's network.
+//
+// Concurrent calls to a peer open further streams on that network. They share the tap of a middleware
+// around Start, but a middleware that wraps the stream, to count or limit bytes, misses them.
 func (e *Endpoint[Q, A]) Session() mesh.Session {
 	return mesh.Session{Protocol: e.kind.Protocol(), Start: e.send, Serve: e.serve, ServeMax: serveMax}
 }
