@@ -36,7 +36,7 @@ var model = porcupine.Model{
 type cluster struct {
 	history   *history.History
 	registers []*Register // by node; nil until it has started
-	completed int         // the highest number of a request that has succeeded
+	completed int         // the highest number of a write that has succeeded
 	failure   error       // of the last request that has failed
 }
 
@@ -62,7 +62,8 @@ func (c *cluster) request(ctx context.Context, node, number int) {
 		return
 	}
 	var err error
-	if env.Rand(ctx).IntN(2) == 0 {
+	writes := env.Rand(ctx).IntN(2) == 0
+	if writes {
 		data := fmt.Sprint("v", number)
 		err = c.history.Do(ctx, node, "write "+data, func(ctx context.Context) (any, error) {
 			return "ok", r.Write(ctx, data)
@@ -80,14 +81,16 @@ func (c *cluster) request(ctx context.Context, node, number int) {
 		c.failure = err
 		return
 	}
-	c.completed = max(c.completed, number)
+	if writes { // reads can succeed although no write ever does
+		c.completed = max(c.completed, number)
+	}
 }
 
-// progresses requires that a request succeeds after each repair. It adds the last failure, since a
+// progresses requires that a write succeeds after each repair. It adds the last failure, since a
 // report shows no errors of calls. That goes on a second line, because shrinking tells failures apart by the first.
 func (c *cluster) progresses(_ *stm.Tx, r campaign.Repair) error {
 	if c.completed < r.FirstRequest {
-		return fmt.Errorf("no request has succeeded since the repair\nthe last failure: %v", c.failure)
+		return fmt.Errorf("no write has succeeded since the repair\nthe last failure: %v", c.failure)
 	}
 	return nil
 }

@@ -33,6 +33,7 @@ func Example() {
 		if err != nil {
 			return err
 		}
+		// Repeating a write is safe here only because nobody else writes.
 		if err := retry(ctx, func() error { return registers[0].Write(ctx, "hello") }); err != nil {
 			return err
 		}
