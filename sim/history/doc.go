@@ -18,7 +18,7 @@
 // # Limits
 //
 // To judge a history is NP-complete: keep to some hundreds of operations on what one model holds, or give the model a partition by key. Operations without an answer
-// cost most, unless the next operation overwrites their effect.
+// cost most.
 //
 // # Testing
 //

@@ -101,5 +101,8 @@ func (j *judge) step(ctx context.Context, state, input, output any) (ok bool, ne
 		}
 		return true, next
 	}
-	return stepOf(ctx, j.model, state, input, output)
+	if j.model.StepContext != nil {
+		return j.model.StepContext(ctx, state, input, output)
+	}
+	return j.model.Step(state, input, output)
 }
