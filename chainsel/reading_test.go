@@ -41,6 +41,25 @@ func TestFollowerLeavesTheOldestBlockThatCanBeRolledBack(t *testing.T) {
 	}
 }
 
+func TestIntersectDiscardsHeadersThatWereReadAhead(t *testing.T) {
+	ctx, blocks := t.Context(), run(genesis, 12, "a") // the anchor is blocks[6]
+	c := stepped(t, config(store.NewMemory()), blocks...).c
+	f, err := c.NewFollower(ctx)
+	require.NoError(t, err)
+	for _, at := range []int{0, 3, 1} { // each step reads ahead to the anchor
+		require.True(t, query(ctx, func(tx *stm.Tx) bool {
+			_, found := f.Intersect(tx, []chain.Point{blocks[at].Point()})
+			return found
+		}))
+		next := query(ctx, func(tx *stm.Tx) chain.Point {
+			step, _ := f.Next(tx)
+			return step.To
+		})
+		require.NoError(t, c.failed.Load(ctx))
+		require.Equal(t, blocks[at+1].Point(), next)
+	}
+}
+
 func TestClosedOrPrunedFollowerFindsNothingAndFailsNothing(t *testing.T) {
 	ctx, blocks := t.Context(), run(genesis, 8, "a")
 	for _, closed := range []bool{true, false} {

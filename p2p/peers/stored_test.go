@@ -20,6 +20,7 @@ type disk struct {
 	peers.Store
 	writes int
 	err    error
+	during func() // if set, called in each write
 }
 
 func (d *disk) Get(key []byte) ([]byte, error) {
@@ -34,6 +35,9 @@ func (d *disk) Apply(ctx context.Context, b *store.Batch, durability store.Durab
 		return nil, err
 	}
 	d.writes++
+	if d.during != nil {
+		d.during()
+	}
 	return d.Store.Apply(ctx, b, durability)
 }
 
@@ -60,6 +64,24 @@ func TestKeepWritesChangesAtMostEveryTenSeconds(t *testing.T) {
 		l := peers.NewLedger(peers.Config{})
 		assert.NoError(t, l.Restore(ctx, d))
 		assert.Equal(t, []bool{false, true}, []bool{refused(ctx, l, "a"), refused(ctx, l, "b")})
+	})
+}
+
+func TestBanDuringAWriteSurvivesARestart(t *testing.T) {
+	simulate(t, func(ctx context.Context) {
+		d := &disk{Store: store.NewMemory()}
+		assert.NoError(t, keeping(ctx, d, func(ctx context.Context, l *peers.Ledger) error {
+			d.during = func() {
+				d.during = nil
+				l.Report(ctx, violation("late"))
+			}
+			l.Report(ctx, violation("early"))
+			return env.Sleep(ctx, time.Minute)
+		}))
+		l := peers.NewLedger(peers.Config{})
+		assert.NoError(t, l.Restore(ctx, d))
+		assert.True(t, refused(ctx, l, "early"))
+		assert.True(t, refused(ctx, l, "late"))
 	})
 }
 

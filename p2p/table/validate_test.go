@@ -115,3 +115,14 @@ func TestEqualsRefusesAGreaterNumberToo(t *testing.T) {
 	spec := &table.MessageSpec{Rules: []table.Rule{{Op: table.Equals, Field: "N", Of: countOf, Value: "v"}}}
 	require.Error(t, p.Apply([]uint64{4}, spec, &items{N: 5}))
 }
+
+func TestFindChoosesAmongSpecsOfOneTagByState(t *testing.T) {
+	p := Quiz()
+	chainOf(p, 5) // Ask now has three specs
+	require.NoError(t, p.Validate())
+	for i := range p.Messages {
+		spec := &p.Messages[i]
+		require.Same(t, spec, p.Find(spec.From[0], spec.Tag))
+	}
+	require.Nil(t, p.Find("Busy", p.Messages[0].Tag))
+}

@@ -1,11 +1,13 @@
 package cell_test
 
 import (
+	"io"
 	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/cell"
 	"github.com/synodkit/synod/sync/prop"
 )
@@ -24,4 +26,15 @@ func TestPromiseThatFailedWithErrClosedIsNoEmptyStream(t *testing.T) {
 		last = err
 	}
 	require.ErrorIs(t, last, cell.ErrAbandoned)
+}
+
+func TestReaderOfABrokenPromiseGivesTheReasonEveryTime(t *testing.T) {
+	reader := cell.NewBroken[int](io.ErrClosedPipe).Reader()
+	for range 2 {
+		var err error
+		inTx(t, func(tx *stm.Tx) { // commits: returning the error would undo what Take wrote
+			_, err = reader.Take(tx)
+		})
+		require.ErrorIs(t, err, io.ErrClosedPipe)
+	}
 }
