@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"testing"
 
 	"cosmossdk.io/log"
@@ -26,17 +27,22 @@ func (paymentSigners) GetSigners(tx sdk.Tx) ([]mempool.SignerData, error) {
 	return []mempool.SignerData{signer}, nil
 }
 
-// A falling base fee raises the priority of a waiting transaction from one recheck to the next.
-func TestRefillOffersAllTransactionsAtAnyPriority(t *testing.T) {
+// newRefillingApp returns an application with a priority mempool. Its inner ante handler returns anteErr.
+func newRefillingApp(anteErr error) *runtime.App {
 	config := mempool.DefaultPriorityNonceMempoolConfig()
 	config.SignerExtractor = paymentSigners{}
-	pool := mempool.NewPriorityMempool(config)
 	app := &runtime.App{BaseApp: baseapp.NewBaseApp("test", log.NewNopLogger(), dbm.NewMemDB(), nil)}
-	app.SetMempool(pool)
+	app.SetMempool(mempool.NewPriorityMempool(config))
 	app.SetAnteHandler(func(ctx sdk.Context, _ sdk.Tx, _ bool) (sdk.Context, error) {
-		return ctx, nil
+		return ctx, anteErr
 	})
 	refillAtRecheck(app)
+	return app
+}
+
+// A falling base fee raises the priority of a waiting transaction from one recheck to the next.
+func TestRecheckKeepsTransactionsSelectableWhenTheirPriorityChanges(t *testing.T) {
+	app := newRefillingApp(nil)
 
 	// The pool is empty at first, as it is after the optimistic execution of a block with these payments.
 	// They have different senders, because the iterator never skips the transactions of its last sender.
@@ -48,9 +54,29 @@ func TestRefillOffersAllTransactionsAtAnyPriority(t *testing.T) {
 			require.NoError(t, err)
 		}
 		var offered []sdk.Tx
-		for next := pool.Select(ctx, nil); next != nil; next = next.Next() {
+		for next := app.Mempool().Select(ctx, nil); next != nil; next = next.Next() {
 			offered = append(offered, next.Tx())
 		}
 		require.ElementsMatch(t, waiting, offered, "after a recheck at priority %d", priority)
 	}
+}
+
+func TestFailedRecheckInsertsNothing(t *testing.T) {
+	invalid := errors.New("insufficient funds")
+	app := newRefillingApp(invalid)
+	ctx := sdk.Context{}.WithContext(t.Context()).WithIsReCheckTx(true)
+
+	_, err := app.AnteHandler()(ctx, payment{sender: "a"}, false)
+	require.ErrorIs(t, err, invalid)
+	require.Zero(t, app.Mempool().CountTx())
+}
+
+// The ante handler also runs for the transactions of blocks, which must not enter the mempool.
+func TestExecutionInsertsNothing(t *testing.T) {
+	app := newRefillingApp(nil)
+	ctx := sdk.Context{}.WithContext(t.Context()).WithExecMode(sdk.ExecModeFinalize)
+
+	_, err := app.AnteHandler()(ctx, payment{sender: "a"}, false)
+	require.NoError(t, err)
+	require.Zero(t, app.Mempool().CountTx())
 }
