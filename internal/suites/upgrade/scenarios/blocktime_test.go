@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -14,7 +14,6 @@ import (
 
 // The second validator gets the first one's proposals when they are an hour old.
 func TestChainResumesWithStaleProposals(t *testing.T) {
-	passesOn(t, v020, v030)
 	for _, p := range []host.Protocol{jolteon.Protocol(), snowman.Protocol(), mysticeti.Protocol()} {
 		simulate(t, func(w *world) {
 			nodes := w.newChain(2, 0)

@@ -8,7 +8,6 @@ import (
 )
 
 func TestNewNodeDoesNotWaitForAnAbsentLeader(t *testing.T) {
-	passesOn(t, v010, v020, v030)
 	simulate(t, func(w *world) {
 		nodes := w.newChain(3, 1)
 		nodes[1].config.Dial = []string{"node0", "node2"}
@@ -23,7 +22,6 @@ func TestNewNodeDoesNotWaitForAnAbsentLeader(t *testing.T) {
 }
 
 func TestNodeFollowsAMinorityThroughAPeerThatItHasNotChosen(t *testing.T) {
-	passesOn(t, v010, v020, v030)
 	simulate(t, func(w *world) {
 		nodes := w.newChain(2, 2)
 		nodes[2].config.Dial = []string{"node0", "node3"}

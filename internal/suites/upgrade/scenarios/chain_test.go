@@ -10,7 +10,6 @@ import (
 )
 
 func TestValidatorThatRanAloneResumesAlone(t *testing.T) {
-	passesOn(t, v010, v020)
 	simulate(t, func(w *world) {
 		n := w.newChain(3, 0)[0]
 		n.config.Dial = []string{"node1", "node2"}
@@ -24,7 +23,6 @@ func TestValidatorThatRanAloneResumesAlone(t *testing.T) {
 }
 
 func TestValidatorWithoutPeersBeginsAnOldGenesis(t *testing.T) {
-	passesOn(t, v010, v020)
 	simulate(t, func(w *world) {
 		n := w.newChain(3, 0)[0]
 		w.sleep(time.Hour)
@@ -34,7 +32,6 @@ func TestValidatorWithoutPeersBeginsAnOldGenesis(t *testing.T) {
 }
 
 func TestValidatorOfASharedChainWaitsForASecondClock(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		nodes := w.newChain(2, 0)
 		first, second := nodes[0], nodes[1]
@@ -53,7 +50,6 @@ func TestValidatorOfASharedChainWaitsForASecondClock(t *testing.T) {
 }
 
 func TestPostdatedTransactionsStayInAPoolWithRoom(t *testing.T) {
-	passesOn(t, v010, v020)
 	simulate(t, func(w *world) {
 		n := w.newChain(1, 0)[0]
 		n.config.Mempool.CountMax = 32
@@ -65,7 +61,6 @@ func TestPostdatedTransactionsStayInAPoolWithRoom(t *testing.T) {
 }
 
 func TestPostdatedTransactionsLeaveAFullPool(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		n := w.newChain(1, 0)[0]
 		n.config.Mempool.CountMax = 32

@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -51,7 +51,6 @@ func composeNetwork(t *testing.T) (home, file string) {
 }
 
 func TestAddNodeBesideAnEditedDeployment(t *testing.T) {
-	passesOn(t, v020)
 	for _, edited := range []string{"services:\n  node0:\n    build: .\n", "services: {{ nodes }}\n"} {
 		home, file := composeNetwork(t)
 		require.NoError(t, os.WriteFile(file, []byte(edited), 0o600))
@@ -61,7 +60,6 @@ func TestAddNodeBesideAnEditedDeployment(t *testing.T) {
 }
 
 func TestAddNodeExtendsADeployment(t *testing.T) {
-	passesOn(t, v030)
 	home, file := composeNetwork(t)
 	mustRun(t, "add-node", "--home", home)
 	text, err := os.ReadFile(file)
@@ -100,7 +98,6 @@ func awaitBlock(t *testing.T, url string, height int) {
 
 // A script may run a validator elsewhere than it has published, and dial the address that the node reports.
 func TestNodeOnAnyPortReportsWhereItListens(t *testing.T) {
-	passesOn(t, v030)
 	dir := t.TempDir()
 	genesis := t.TempDir()
 	mustRun(t, "genesis", "prepare", "--home", dir, "--address", "/dns/a.example/tcp/7600")
@@ -128,13 +125,11 @@ func stageOfEarlyNonce(t *testing.T, transfers int) string {
 }
 
 func TestEarlyNonceWaitsInAQueueWithRoom(t *testing.T) {
-	passesOn(t, v020)
 	t.Parallel()
 	require.Contains(t, stageOfEarlyNonce(t, 2), "queued")
 }
 
 func TestEarlyNonceExpiresFromAFullQueue(t *testing.T) {
-	passesOn(t, v030)
 	t.Parallel()
 	require.Contains(t, stageOfEarlyNonce(t, 4), "refused")
 }

@@ -17,7 +17,6 @@ import (
 
 // Places for validators come on top of a host's limits.
 func TestHostKeepsAsManyPublicPeersAsItsLimitsAllow(t *testing.T) {
-	passesOn(t, v010, v020, v030)
 	const peers, protocol = 8, "/scenario/1"
 	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
 		bind := func(i int) *libp2p.Network {

@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6 && !release_b2de3a6
+//go:build wide
 
 package scenarios
 
@@ -22,7 +22,6 @@ func idleApp() kvledger.App[struct{ Note string }] {
 
 // Open may need what only a node's machine has, such as a database.
 func TestInitDoesNotOpenANode(t *testing.T) {
-	passesOn(t, v030)
 	l := idleApp().Spec()
 	l.Open = func(context.Context, spec.Node) (cfg node.Config[kvledger.State, kvledger.Tx], _ error) {
 		t.Error("init has called Open")
@@ -33,7 +32,6 @@ func TestInitDoesNotOpenANode(t *testing.T) {
 
 // A program has its own --genesis-data, and completes its application in Open.
 func TestInitWithOwnGenesisData(t *testing.T) {
-	passesOn(t, v030)
 	incomplete := idleApp()
 	incomplete.Init = func(*kvledger.Context, kvledger.Genesis) error { return errors.New("the holders are not loaded") }
 	l := incomplete.Spec()

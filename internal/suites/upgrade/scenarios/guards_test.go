@@ -1,4 +1,4 @@
-//go:build wide && unix && !release_0b917c6 && !release_b2de3a6
+//go:build wide && unix
 
 package scenarios
 
@@ -14,7 +14,6 @@ import (
 )
 
 func TestProxyPassesItsOwnHost(t *testing.T) {
-	passesOn(t, v030)
 	_, url := runNode(t)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url+"/peers", nil)
 	require.NoError(t, err)
@@ -26,7 +25,6 @@ func TestProxyPassesItsOwnHost(t *testing.T) {
 }
 
 func TestSignerServesAnOlderCopyOfANetwork(t *testing.T) {
-	passesOn(t, v030)
 	vault, err := os.MkdirTemp("", "signer") // the path of a socket must be short
 	require.NoError(t, err)
 	t.Cleanup(func() { os.RemoveAll(vault) })

@@ -13,7 +13,6 @@ import (
 )
 
 func TestSimulatedOwnerChangesWhatAVarPointsTo(t *testing.T) {
-	passesOn(t, v010, v020, v030)
 	type session struct{ received []byte }
 	simtest.Check(t, func(ctx context.Context) error {
 		open := stm.NewVar[[]*session](nil)

@@ -5,8 +5,6 @@ package scenarios
 import (
 	"context"
 	"errors"
-	"flag"
-	"slices"
 	"testing"
 	"time"
 
@@ -22,26 +20,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-const (
-	v010 = "0b917c6"
-	v020 = "b2de3a6"
-	v030 = "337887f8"
-)
-
-var (
-	release = flag.String("release", "", "the commit of this tree, if it is a release")
-	all     = flag.Bool("all", false, "also run the scenarios that fail on this release")
-	_       = flag.Bool("long", false, "has no effect; .ci/compat gives its flags to all parts")
-)
-
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
-
-// passesOn skips a scenario on the other releases above. Any other tree must pass it.
-func passesOn(t *testing.T, releases ...string) {
-	if slices.Contains([]string{v010, v020, v030}, *release) && !slices.Contains(releases, *release) && !*all {
-		t.Skipf("it does not pass on %s", *release)
-	}
-}
 
 // world is one simulation.
 type world struct {

@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6 && !release_b2de3a6
+//go:build wide
 
 package scenarios
 
@@ -12,7 +12,6 @@ import (
 )
 
 func TestExpiredArchiveReplaysToAnOldPinAndKeepsIt(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		nodes := w.newChain(1, 1)
 		validator, archive := nodes[0], nodes[1]
@@ -39,7 +38,6 @@ func TestExpiredArchiveReplaysToAnOldPinAndKeepsIt(t *testing.T) {
 }
 
 func TestUselessPinStopsNoNodeWithoutATrustPeriod(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		validator := w.newChain(1, 0)[0]
 		validator.config.JoinBlockFrom = func(context.Context) (chain.Hash, error) { return chain.Hash{}, errors.New("it is down") }

@@ -71,7 +71,6 @@ func (c auctionChain) add(w *world, body string) {
 
 // A pool without an index doubts a refusal after blocks that it has missed. A restart alone misses none.
 func TestPoolRefusesALostBidAfterARestart(t *testing.T) {
-	passesOn(t, v010, v020, v030)
 	simulate(t, func(w *world) {
 		c := auctionChain{stm.NewVar[[]chain.Block](nil)}
 		for range 2 * auctionK {

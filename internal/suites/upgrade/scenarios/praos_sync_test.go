@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -11,7 +11,6 @@ import (
 )
 
 func TestPraosNodeThatDialsADeadAddressFollowsAnInboundPeer(t *testing.T) {
-	passesOn(t, v020, v030)
 	simulate(t, func(w *world) {
 		nodes := w.newChain(1, 2)
 		for _, n := range nodes {

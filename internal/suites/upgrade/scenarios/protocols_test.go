@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -42,20 +42,6 @@ func hostedEngine(p host.Protocol) func(*nodeConfig) error {
 	}
 }
 
-// copyFamily copies all the fields that v0.2.0 has.
-func copyFamily[P any](f host.Family[P]) host.Protocol {
-	return host.Family[P]{
-		Name: f.Name, Traits: f.Traits, Facts: f.Facts, Direct: f.Direct, DirectBytesPerSecond: f.DirectBytesPerSecond,
-		Table: f.Table, VerifyDecision: f.VerifyDecision,
-	}
-}
-
-func copyLogFamily[P any](f host.LogFamily[P]) host.Protocol {
-	return host.LogFamily[P]{
-		Name: f.Name, Messages: f.Messages, Table: f.Table, WriteBytes: f.WriteBytes, Changes: f.Changes, Numbers: f.Numbers, Fixed: f.Fixed,
-	}
-}
-
 func (w *world) runProtocol(p host.Protocol) []*chainNode {
 	nodes := w.newChain(3, 0)
 	for i, n := range nodes {
@@ -85,10 +71,9 @@ func (n *chainNode) restore(from store.Store, c recovery.Config) {
 	w.NoError(recovery.Rejoin(w.ctx, n.config.Store, c))
 }
 
-func TestCopyOfRaftRunsAndRecovers(t *testing.T) {
-	passesOn(t, v020)
+func TestRaftMemberRejoinsFromAnotherStore(t *testing.T) {
 	simulate(t, func(w *world) {
-		p := copyLogFamily(raft.Protocol())
+		p := raft.Protocol()
 		nodes := w.runProtocol(p)
 		nodes[2].stop()
 		stopped := env.Now(w.ctx)
@@ -100,11 +85,10 @@ func TestCopyOfRaftRunsAndRecovers(t *testing.T) {
 	})
 }
 
-func TestCopiesOfFinalityProtocolsResumeFromABackup(t *testing.T) {
-	passesOn(t, v020)
+func TestFinalityProtocolsResumeFromABackup(t *testing.T) {
 	shortEpochs, err := gasper.New(gasper.Config{SlotsPerEpoch: 3})
 	require.NoError(t, err)
-	for name, p := range map[string]host.Protocol{"gasper": copyFamily(shortEpochs), "grandpa": copyFamily(grandpa.Protocol())} {
+	for name, p := range map[string]host.Protocol{"gasper": shortEpochs, "grandpa": grandpa.Protocol()} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
 				nodes := w.runProtocol(p)
@@ -124,7 +108,6 @@ func TestCopiesOfFinalityProtocolsResumeFromABackup(t *testing.T) {
 
 // A restore of all members asks for no era, whether a guard file exists or not.
 func TestAllMembersAreRestoredTwiceFromOneBackup(t *testing.T) {
-	passesOn(t, v020)
 	dir := t.TempDir()
 	simulate(t, func(w *world) {
 		p := grandpa.Protocol()
@@ -147,7 +130,6 @@ func TestAllMembersAreRestoredTwiceFromOneBackup(t *testing.T) {
 }
 
 func TestReplacedRulesOfRaftAreNotIgnored(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		p := raft.Protocol()
 		p.Table = func(replog.Setup) rule.Table[*raft.Server] { return rule.Table[*raft.Server]{} }

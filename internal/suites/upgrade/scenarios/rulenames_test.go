@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6 && !release_b2de3a6
+//go:build wide
 
 package scenarios
 
@@ -12,7 +12,6 @@ import (
 )
 
 func TestMutantNamesATendermintRule(t *testing.T) {
-	passesOn(t, v030)
 	spec := tendermint.RoundSpec()
 	for _, guard := range []string{"L34 prevotes differ/step = prevote", "L47 precommits differ/running"} {
 		_, err := assure.NewScript(spec, spec.Models[0], guard)

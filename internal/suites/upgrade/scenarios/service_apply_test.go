@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -24,7 +24,6 @@ func (b lateBank) Apply(ctx context.Context, _ uint64, d deposit) (int, error) {
 }
 
 func TestValueMayBeCompletedAfterSet(t *testing.T) {
-	passesOn(t, v020)
 	simulate(t, func(w *world) {
 		for _, m := range w.newService(raft.Protocol(), 3, func(m *member) machine { return lateBank{m.bank} }) {
 			w.Equal(100, m.read("first").Balance)
@@ -33,7 +32,6 @@ func TestValueMayBeCompletedAfterSet(t *testing.T) {
 }
 
 func TestStoredTimeKeepsOnlyItsOffset(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		name, offset := w.newService(raft.Protocol(), 3, plainBank)[0].read("first").Changed.Zone()
 		w.Empty(name)
@@ -55,7 +53,6 @@ func (b notifyingBank) Apply(ctx context.Context, index uint64, d deposit) (int,
 }
 
 func TestApplyMayWaitForOpenToReturn(t *testing.T) {
-	passesOn(t, v020)
 	simulate(t, func(w *world) {
 		follower := w.newService(raft.Protocol(), 3, func(m *member) machine { return notifyingBank{m.bank, m.opened} })[2]
 		w.sleep(5 * time.Second)
@@ -65,7 +62,6 @@ func TestApplyMayWaitForOpenToReturn(t *testing.T) {
 }
 
 func TestOpenWaitsForASlowReplay(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		follower := w.newService(raft.Protocol(), 3, plainBank)[2]
 		for range 20 {

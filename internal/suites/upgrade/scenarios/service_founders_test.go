@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -25,7 +25,6 @@ func (w *world) startFounder(p host.Protocol, i, listed int) *member {
 }
 
 func TestServiceStartsBesideAFounderWithTooFewPeers(t *testing.T) {
-	passesOn(t, v020, v030)
 	for _, listed := range []int{1, 2} {
 		simulate(t, func(w *world) {
 			w.startFounder(raft.Protocol(), 0, listed)
@@ -38,7 +37,6 @@ func TestServiceStartsBesideAFounderWithTooFewPeers(t *testing.T) {
 }
 
 func TestByzantineServiceStartsBesideAFounderThatRunsAlone(t *testing.T) {
-	passesOn(t, v020, v030)
 	simulate(t, func(w *world) {
 		w.startFounder(tendermint.Protocol(), 0, 1).deposit("alice")
 		w.startFounder(tendermint.Protocol(), 1, 4)

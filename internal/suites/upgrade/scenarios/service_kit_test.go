@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 

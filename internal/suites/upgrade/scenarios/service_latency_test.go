@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -48,7 +48,6 @@ func (m *member) meanLatency(callers int, span time.Duration, keyed bool) time.D
 }
 
 func TestBusyServiceAnswersAlmostAsFastAsAnIdleOne(t *testing.T) {
-	passesOn(t, v030)
 	for _, latency := range []time.Duration{100 * time.Microsecond, 5 * time.Millisecond} {
 		simulate(t, func(w *world) {
 			w.net = simnet.New(simnet.Config{Latency: latency})

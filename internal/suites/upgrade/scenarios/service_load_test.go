@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -31,7 +31,6 @@ func (w *world) fillDisks(percent int, members ...*member) {
 }
 
 func TestOneFullFollowerStopsNoWrite(t *testing.T) {
-	passesOn(t, v020)
 	simulate(t, func(w *world) {
 		members := w.newService(raft.Protocol(), 5, plainBank)
 		w.fillDisks(92, members[4])
@@ -40,7 +39,6 @@ func TestOneFullFollowerStopsNoWrite(t *testing.T) {
 }
 
 func TestReadsAndBackupsNeedNoRoom(t *testing.T) {
-	passesOn(t, v020)
 	simulate(t, func(w *world) {
 		members := w.newService(raft.Protocol(), 3, plainBank)
 		w.fillDisks(98, members[1:]...)
@@ -51,7 +49,6 @@ func TestReadsAndBackupsNeedNoRoom(t *testing.T) {
 }
 
 func TestRepeatedKeyNeedsNoRoom(t *testing.T) {
-	passesOn(t, v020)
 	simulate(t, func(w *world) {
 		members := w.newService(raft.Protocol(), 3, plainBank)
 		_, err := members[0].ProposeOnce(w.soon(), "payment", deposit{Name: "alice"})
@@ -64,14 +61,13 @@ func TestRepeatedKeyNeedsNoRoom(t *testing.T) {
 }
 
 func TestFullQuorumRefusesNewCommands(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		members := w.newService(raft.Protocol(), 3, plainBank)
 		w.fillDisks(92, members[1:]...)
 		_, plain := members[0].Propose(w.soon(), deposit{Name: "alice"})
 		_, keyed := members[0].ProposeOnce(w.soon(), "payment", deposit{Name: "alice"})
 		for _, err := range []error{plain, keyed} {
-			w.ErrorContains(err, "a disk is nearly full") // v0.2.0 has no ErrNoSpace
+			w.ErrorIs(err, service.ErrNoSpace)
 			w.NotErrorIs(err, service.ErrUncertain)
 		}
 		w.Nil(members[0].read("alice"))
@@ -102,7 +98,6 @@ func (m *member) offer(calls int, interval time.Duration, d deposit) (answered i
 }
 
 func TestIdleServiceAnswersABurst(t *testing.T) {
-	passesOn(t, v020)
 	simulate(t, func(w *world) {
 		leader := w.newService(raft.Protocol(), 3, plainBank)[0]
 		for range 2 {
@@ -115,7 +110,6 @@ func TestIdleServiceAnswersABurst(t *testing.T) {
 }
 
 func TestOverloadedServiceKeepsAnswering(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		const capacity, work = 600, 30 * time.Millisecond
 		leader := w.newService(raft.Protocol(), 3, plainBank)[0]

@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -22,7 +22,6 @@ type retainingNetwork struct {
 func (n *retainingNetwork) Retain(needed, _ []p2p.PeerID) { n.needed = needed }
 
 func TestServiceLeavesRetainToItsProgram(t *testing.T) {
-	passesOn(t, v020, v030)
 	simulate(t, func(w *world) {
 		inner, err := w.net.Join(w.ctx, "node", simnet.NodeConfig{})
 		w.NoError(err)

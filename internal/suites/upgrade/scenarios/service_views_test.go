@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -71,7 +71,6 @@ func checkBackup(t *testing.T, program func(*member) machine) {
 }
 
 func TestViewFuncMayCleanUpWhenItIsSaved(t *testing.T) {
-	passesOn(t, v020)
 	checkBackup(t, func(m *member) machine {
 		reading := stm.NewVar(false) // the database has one connection for readers
 		return viewingBank{m.bank, func(ctx context.Context) (service.View, error) {
@@ -89,7 +88,6 @@ func TestViewFuncMayCleanUpWhenItIsSaved(t *testing.T) {
 }
 
 func TestOpenSnapshotMayWaitForOpenToReturn(t *testing.T) {
-	passesOn(t, v020)
 	checkBackup(t, func(m *member) machine {
 		return viewingBank{m.bank, func(ctx context.Context) (service.View, error) {
 			if err := await(ctx, m.opened.Get); err != nil {
@@ -101,7 +99,6 @@ func TestOpenSnapshotMayWaitForOpenToReturn(t *testing.T) {
 }
 
 func TestOpenSnapshotMayUseTheReplica(t *testing.T) {
-	passesOn(t, v020)
 	checkBackup(t, func(m *member) machine {
 		return viewingBank{m.bank, func(ctx context.Context) (service.View, error) {
 			t.Log("snapshot on", m.Node().ID())
@@ -111,7 +108,6 @@ func TestOpenSnapshotMayUseTheReplica(t *testing.T) {
 }
 
 func TestForwardedViewStillNormalizesTimes(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		m := w.newService(raft.Protocol(), 1, func(m *member) machine { return viewingBank{m.bank, m.bank.OpenSnapshot} })[0]
 		name, _ := m.read("first").Changed.Zone()

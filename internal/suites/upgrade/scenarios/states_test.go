@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -52,7 +52,6 @@ func (w *world) nodeWithStates() (*chainNode, *savedStates) {
 }
 
 func TestNodeStopsAfterItsDatabaseOfStates(t *testing.T) {
-	passesOn(t, v020)
 	for _, unavailable := range []func(context.Context) error{
 		func(context.Context) error { return os.ErrClosed },
 		func(ctx context.Context) error { return env.Sleep(ctx, time.Hour) }, // the task that writes has ended
@@ -69,7 +68,6 @@ func TestNodeStopsAfterItsDatabaseOfStates(t *testing.T) {
 }
 
 func TestNodeSavesItsStateAtAStop(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		n, states := w.nodeWithStates()
 		n.stop()
@@ -78,7 +76,6 @@ func TestNodeSavesItsStateAtAStop(t *testing.T) {
 }
 
 func TestLostStatesAreCorruption(t *testing.T) {
-	passesOn(t, v020)
 	simulate(t, func(w *world) {
 		n, states := w.nodeWithStates()
 		n.stop()
@@ -93,7 +90,6 @@ func TestLostStatesAreCorruption(t *testing.T) {
 }
 
 func TestRefusedSnapshotIsNoCorruption(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) {
 		n := w.newChain(1, 0)[0]
 		n.config.Retain = 8

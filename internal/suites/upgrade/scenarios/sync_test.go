@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6
+//go:build wide
 
 package scenarios
 
@@ -31,7 +31,6 @@ func (w *world) prunedChain() (archive, fresh *chainNode) {
 }
 
 func TestNewArchiveWaitsForThePeerWithAllBlocks(t *testing.T) {
-	passesOn(t, v020)
 	simulate(t, func(w *world) {
 		archive, fresh := w.prunedChain()
 		fresh.config.Dial = append(fresh.config.Dial, archive.name)
@@ -44,7 +43,6 @@ func TestNewArchiveWaitsForThePeerWithAllBlocks(t *testing.T) {
 }
 
 func TestNewNodeTakesASnapshotIfNoPeerHasAllBlocks(t *testing.T) {
-	passesOn(t, v030)
 	for limit, absent := range map[time.Duration][]string{10 * time.Second: nil, time.Minute: {"absent"}} {
 		simulate(t, func(w *world) {
 			_, fresh := w.prunedChain()
@@ -81,12 +79,10 @@ func (w *world) joinAfter(failures int) error {
 }
 
 func TestJoinWithADeadlineSaysThatNoPeerHadAState(t *testing.T) {
-	passesOn(t, v020)
 	simulate(t, func(w *world) { w.ErrorIs(w.joinAfter(1000), node.ErrNotJoined) })
 }
 
 func TestJoinRetriesUntilItsDeadline(t *testing.T) {
-	passesOn(t, v030)
 	simulate(t, func(w *world) { w.NoError(w.joinAfter(2)) })
 	simulate(t, func(w *world) { w.ErrorIs(w.joinAfter(1000), context.DeadlineExceeded) })
 }

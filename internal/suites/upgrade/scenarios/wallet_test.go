@@ -1,4 +1,4 @@
-//go:build wide && !release_0b917c6 && !release_b2de3a6
+//go:build wide
 
 package scenarios
 
@@ -18,7 +18,6 @@ import (
 )
 
 func TestBooleansTakeTheNextWordAndFieldsKeepTheirFlags(t *testing.T) {
-	passesOn(t, v030)
 	type order struct {
 		Buy, Post                  bool
 		PassphraseFile, AppVersion string
