@@ -18,8 +18,3 @@ func (n *Node[S, X]) Greeted(tx *stm.Tx, peer p2p.PeerID) bool {
 	_, ok := n.parts.(*assembly).greeter.shake.Accepted.Version(tx, peer)
 	return ok
 }
-
-// OfferUpTo makes a node that has met no peer yet offer no higher version.
-func (n *Node[S, X]) OfferUpTo(version uint16) {
-	n.parts.(*assembly).greeter.shake.Versions = n.parts.(*assembly).greeter.shake.Versions[:version-versionMin+1]
-}

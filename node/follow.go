@@ -157,7 +157,7 @@ func (f *follower) followOnce(ctx context.Context, peer p2p.PeerID) error {
 		}
 		s.Go(keepalive.Protocol().Name, func(ctx context.Context) error { return f.links.ping(ctx, peer, rtt) })
 		// Also from peers that are not active: a client's transaction may have no other way to a block.
-		s.Go(txsubmission.Protocol().Name, func(ctx context.Context) error { return f.txRelay.pullTxs(ctx, peer, version) })
+		s.Go(txsubmission.Protocol().Name, func(ctx context.Context) error { return f.txRelay.pullTxs(ctx, peer) })
 		return f.whileActive(ctx, peer, version)
 	}, registry.WithName("peer"))
 }

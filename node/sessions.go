@@ -33,7 +33,6 @@ func (e *Engine) Protocols() []string {
 		handshake.Protocol(), chainsync.Protocol(), blockfetch.Protocol(), txsubmission.Protocol(), keepalive.Protocol(), statesync.Protocol(), peersharing.Protocol(),
 		memberProtocol().Protocol(), validatorProtocol().Protocol(), clockProtocol().Protocol(), certificateProtocol().Protocol(),
 		snapshotProtocol().Protocol(),
-		txsubmission.ProtocolV2(),
 		progressProtocol().Protocol(),
 		bestProtocol().Protocol(),
 		origin.Protocol(),
@@ -54,8 +53,7 @@ func (n *assembly) responders() map[string]side {
 	all := map[string]side{
 		keepalive.Protocol().ID():             keepalive.Answer,
 		peersharing.Protocol().ID():           n.discovery.share,
-		txsubmission.Protocol().ID():          n.txRelay.serveTxs(txsubmission.ServeRepeating),
-		txsubmission.ProtocolV2().ID():        n.txRelay.serveTxs(txsubmission.ServeV2),
+		txsubmission.Protocol().ID():          n.txRelay.serveTxs,
 		memberProtocol().Protocol().ID():      n.members.serve,
 		validatorProtocol().Protocol().ID():   n.members.serveValidator,
 		progressProtocol().Protocol().ID():    n.view.serveProgress,

@@ -120,7 +120,7 @@ func TestTransactionSpam(t *testing.T) {
 	}{
 		{"malformed", &spammer{make: malformed}, 0, ""}, // may be those of a newer ledger
 		{"forged", &spammer{make: func(int) []byte { return []byte(forgedWrite) }}, p2p.Invalid, "malformed"},
-		{"more ids than asked for", &spammer{make: good, more: 1}, p2p.Garbage, "65 elements"},
+		{"more ids than asked for", &spammer{make: good, more: 1}, p2p.Invalid, "ids asked for"},
 		{"sizes that lie, too small", &spammer{make: good, bytes: lie(1)}, p2p.Invalid, "were announced"},
 		{"sizes that lie, too large", &spammer{make: good, bytes: lie(1000)}, p2p.Invalid, "were announced"},
 		{"sizes beyond the protocol's", &spammer{make: good, bytes: lie(math.MaxUint32)}, p2p.Garbage, ""},
@@ -155,6 +155,9 @@ func TestTransactionSpam(t *testing.T) {
 	}
 }
 
+// firstWindow is the window with which txsubmission starts, and which a useless peer keeps.
+const firstWindow = 64
+
 // idsMax are the ids that a peer is asked for in a second at most, when they are of no use: a window each 10 ms. Without
 // a pause it would be one each round trip, of which there are 500 a second.
 const idsMax = 7000
@@ -166,7 +169,7 @@ func (d *duel) endures(ctx context.Context, x *spammer) error {
 		return err
 	}
 	// A pause follows what was of no use, of a second from the eighth time on, and the pool has room for as many as a block takes a second.
-	if most := (seconds + 7) * txsubmission.WindowMax; x.served > most || x.served == 0 && x.bytes == nil {
+	if most := (seconds + 7) * firstWindow; x.served > most || x.served == 0 && x.bytes == nil {
 		return fmt.Errorf("%d bodies were asked for in %d seconds, at most %d expected", x.served, seconds, most)
 	}
 	if x.made > idsMax*seconds {

@@ -184,7 +184,7 @@ func (s *surveyor) witnesses(ctx context.Context, peers []p2p.PeerID) []p2p.Peer
 // they run, and count only by weight.
 func (s *surveyor) askLight(ctx context.Context, scope *registry.Scope, peers []p2p.PeerID) {
 	peers = slices.DeleteFunc(peers, func(p p2p.PeerID) bool {
-		return !s.conduct.essential(ctx, p) || !s.follower.speaks(ctx, p, versionTxWindow)
+		return !s.conduct.essential(ctx, p) || !s.follower.speaks(ctx, p, versionMax)
 	})
 	for _, peer := range sorted(s.light.Load(ctx)) {
 		if !slices.Contains(peers, peer) {
@@ -227,7 +227,7 @@ func (s *surveyor) askAll(ctx context.Context, peers []p2p.PeerID) error {
 	answers, before := make([]peerProgress, len(peers)), s.latest.Load(ctx)
 	err := registry.Run(ctx, func(_ context.Context, scope *registry.Scope) error {
 		for i, peer := range peers {
-			if !s.follower.speaks(ctx, peer, versionTxWindow) {
+			if !s.follower.speaks(ctx, peer, versionMax) {
 				continue
 			}
 			scope.Go(string(peer), func(ctx context.Context) (err error) {

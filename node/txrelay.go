@@ -47,22 +47,17 @@ func (r *txRelay) newSink(peer p2p.PeerID) txsubmission.Sink {
 	return &rankedSink{peerSink: sink, links: r.links}
 }
 
-func (r *txRelay) serveTxs(serve func(context.Context, p2p.Conn, txsubmission.Source) error) side {
-	return func(ctx context.Context, c p2p.Conn) error {
-		lane, err := stm.Query(ctx, r.pool.Lane(string(c.Peer)).Anew)
-		if err != nil {
-			c.Stream.Reset(p2p.CodeShutdown)
-			return err
-		}
-		return serve(ctx, c, relaySource{lane, r, c.Peer})
+func (r *txRelay) serveTxs(ctx context.Context, c p2p.Conn) error {
+	lane, err := stm.Query(ctx, r.pool.Lane(string(c.Peer)).Anew)
+	if err != nil {
+		c.Stream.Reset(p2p.CodeShutdown)
+		return err
 	}
+	return txsubmission.Serve(ctx, c, relaySource{lane, r, c.Peer})
 }
 
-func (r *txRelay) pullTxs(ctx context.Context, peer p2p.PeerID, version uint16) error {
-	if version < versionTxWindow {
-		return r.links.initiate(ctx, peer, txsubmission.Protocol(), r.txs.Pull)
-	}
-	return r.links.initiate(ctx, peer, txsubmission.ProtocolV2(), r.txs.PullV2)
+func (r *txRelay) pullTxs(ctx context.Context, peer p2p.PeerID) error {
+	return r.links.initiate(ctx, peer, txsubmission.Protocol(), r.txs.Pull)
 }
 
 // forgedTransaction reports whether the pool's refusal convicts the peer. Other bytes that Parse

@@ -19,9 +19,7 @@ const (
 	// VersionHost adds the sessions of the consensus host, certificates, state sync for every
 	// engine, and the validator and clock protocols.
 	VersionHost = 6
-	// versionTxWindow replaces txsubmission/1 by txsubmission/2.
-	versionTxWindow = 7
-	versionMax      = 7
+	versionMax  = 7
 )
 
 // handshakeConfig returns what a node offers to its peers.

@@ -45,7 +45,7 @@ func styles() []style {
 			"the stream's window, in chunks of " + size(statesync.ChunkBytesMax), "the server, for the reader; the client drops a slow peer"},
 		{txsubmission.Protocol(),
 			"transactions that depend on each other", "the source's order", "entries that left the source",
-			fmt.Sprintf("%d IDs (%d in version 1); %s per request", txsubmission.WindowMaxV2, txsubmission.WindowMax, size(txsubmission.RequestBytesMax)), "the server, for new entries; the client while its pool is full"},
+			fmt.Sprintf("%d IDs; %s per request", txsubmission.WindowMax, size(txsubmission.RequestBytesMax)), "the server, for new entries; the client while its pool is full"},
 		{facts.Protocol(),
 			"gossip of small signed messages", "priority, then the source's order", "messages that the source pruned",
 			fmt.Sprintf("%d windows of %d messages and %s", windows, facts.FactsMax, size(facts.BytesMax)), "the server, for new messages; the client while `Take` blocks"},

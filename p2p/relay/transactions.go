@@ -41,7 +41,7 @@ func transactionSession(limits mempool.Limits, tip func(*stm.Tx) chain.Tip, sink
 		if err != nil {
 			return err
 		}
-		return txsubmission.ServeV2(ctx, c, lane)
+		return txsubmission.Serve(ctx, c, lane)
 	}
-	return mesh.Session{Protocol: txsubmission.ProtocolV2(), Start: client.PullV2, Serve: serve}
+	return mesh.Session{Protocol: txsubmission.Protocol(), Start: client.Pull, Serve: serve}
 }

@@ -37,8 +37,8 @@ func TestRestGrowsWhileThePeerAsksForNothing(t *testing.T) {
 			{after: 1000 * ms},
 			{after: 250 * ms}, // one request is enough for the shortest rest
 		} {
-			l.add(slices.Repeat([]entry{{bytes: 1, urgent: step.urgent}}, WindowMax/2)...)
-			_, took := l.await(WindowMax)
+			l.add(slices.Repeat([]entry{{bytes: 1, urgent: step.urgent}}, windowMin/2)...)
+			_, took := l.await(windowMin)
 			require.Equal(t, step.after, took, "step %d", i)
 			if step.ask {
 				l.askFirst()
@@ -48,24 +48,22 @@ func TestRestGrowsWhileThePeerAsksForNothing(t *testing.T) {
 }
 
 func TestWhatStaysPendingIsRepeated(t *testing.T) {
-	for _, serve := range []serveFunc{ServeRepeating, ServeV2} {
-		withoutTurns := func(ctx context.Context, c p2p.Conn, src Source) error { return serve(ctx, c, struct{ Source }{src}) }
-		listen(t, withoutTurns, func(l *listener) {
-			l.add(entry{bytes: TxBytesMax}, entry{}, entry{bytes: TxBytesMax + 1}, entry{bytes: 1})
-			l.expect(0, 1, 4)
-			first, took := l.await(1)
-			require.Equal(t, []uint64{1}, first)
-			require.Equal(t, 10*time.Second, took)
+	withoutTurns := func(ctx context.Context, c p2p.Conn, src Source) error { return Serve(ctx, c, struct{ Source }{src}) }
+	listen(t, withoutTurns, func(l *listener) {
+		l.add(entry{bytes: TxBytesMax}, entry{}, entry{bytes: TxBytesMax + 1}, entry{bytes: 1})
+		l.expect(0, 1, 4)
+		first, took := l.await(1)
+		require.Equal(t, []uint64{1}, first)
+		require.Equal(t, 10*time.Second, took)
 
-			l.add(entry{bytes: 1, urgent: true})
-			fresh, _ := l.await(1)
-			require.Equal(t, []uint64{5}, fresh, "a new one has priority")
-			require.NoError(t, env.Sleep(l.ctx, time.Second))
-			l.add(entry{bytes: 1, urgent: true})
-			l.expect(0, 4, 6) // but goes behind what it may depend on
-			l.expect(20*time.Second, 1, 4, 5, 6)
-		})
-	}
+		l.add(entry{bytes: 1, urgent: true})
+		fresh, _ := l.await(1)
+		require.Equal(t, []uint64{5}, fresh, "a new one has priority")
+		require.NoError(t, env.Sleep(l.ctx, time.Second))
+		l.add(entry{bytes: 1, urgent: true})
+		l.expect(0, 4, 6) // but goes behind what it may depend on
+		l.expect(20*time.Second, 1, 4, 5, 6)
+	})
 }
 
 func TestIntervalStartsAnewOnceTheOldOnesHaveGone(t *testing.T) {
@@ -78,7 +76,7 @@ func TestIntervalStartsAnewOnceTheOldOnesHaveGone(t *testing.T) {
 				l.remove(1)
 				l.add(entry{bytes: 1})
 			}
-			b, err := stm.Query(ctx, func(tx *stm.Tx) *batch { return s.next(tx, WindowMax) })
+			b, err := stm.Query(ctx, func(tx *stm.Tx) *batch { return s.next(tx, windowMin) })
 			require.NoError(t, errors.Join(err, env.Sleep(ctx, time.Second)))
 			for range s.announce(ctx, b).IDs {
 				seconds = append(seconds, second)
@@ -88,25 +86,27 @@ func TestIntervalStartsAnewOnceTheOldOnesHaveGone(t *testing.T) {
 	require.Equal(t, []int{0, 10, 25, 40, 60}, seconds)
 }
 
-func TestOnlyARepeatingServerHoldsRoutesBack(t *testing.T) {
+func TestOnlyARelaySourceHasRoutesHeldBack(t *testing.T) {
 	relayed := entry{from: "a", bytes: 1}
 	needless := func(l *listener) {
 		for range creditInitial + 1 { // the last comes with the first turn
 			l.add(relayed)
-			l.await(WindowMax)
+			l.await(windowMin)
 		}
 		require.NoError(t, env.Sleep(l.ctx, restMax))
 		l.add(relayed, entry{bytes: 1})
 	}
-	listen(t, Serve, func(l *listener) {
+	listen(t, func(ctx context.Context, c p2p.Conn, src Source) error {
+		return Serve(ctx, c, struct{ Source }{src})
+	}, func(l *listener) {
 		needless(l)
 		l.expect(0, 10, 11)
 	})
 	listen(t, func(ctx context.Context, c p2p.Conn, src Source) error {
-		return ServeRepeating(ctx, c, crowded{src.(listing)})
+		return Serve(ctx, c, crowded{src.(listing)})
 	}, func(l *listener) {
 		needless(l)
-		tickets, _ := l.await(WindowMax)
+		tickets, _ := l.await(windowMin)
 		require.Equal(t, []uint64{11}, tickets)
 	})
 }

@@ -92,7 +92,7 @@ func rawPipe(b *testing.B, src *endless) {
 			for i := range b.N {
 				raw := src.raws[i%len(src.raws)]
 				out = append(binary.BigEndian.AppendUint32(out, uint32(len(raw))), raw...)
-				if i%WindowMax == WindowMax-1 || i == b.N-1 {
+				if i%windowMin == windowMin-1 || i == b.N-1 {
 					if _, err := y.Write(out); err != nil {
 						return err
 					}

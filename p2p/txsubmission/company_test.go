@@ -71,9 +71,9 @@ func TestCompany(t *testing.T) {
 // Company is waited for where there is little of it: a full window goes out as fast as the peer asks.
 func TestCompanyIsFast(t *testing.T) {
 	rep := sim.Run(1, func(ctx context.Context) error {
-		us, theirs := newPool(), newPool(loose(1, 8*WindowMax, 100)...)
+		us, theirs := newPool(), newPool(loose(1, 8*windowMin, 100)...)
 		start := env.Now(ctx)
-		_, err := pulling(ctx, client(config(us)), func(ctx context.Context) error { return us.knows(ctx, 8*WindowMax) }, serving(calm{theirs, never, never}))
+		_, err := pulling(ctx, client(config(us)), func(ctx context.Context) error { return us.knows(ctx, 8*windowMin) }, serving(calm{theirs, never, never}))
 		if took := env.Now(ctx).Sub(start); took > time.Second {
 			err = errors.Join(err, fmt.Errorf("it took %v", took))
 		}

@@ -5,7 +5,7 @@ import "time"
 const (
 	wastedMax = 16
 	tardyMax  = 16
-	knownMax  = WindowMax
+	knownMax  = windowMin
 	pauseMin  = 10 * time.Millisecond
 )
 

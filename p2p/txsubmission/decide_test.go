@@ -128,7 +128,7 @@ func TestKnownIsNoRefusal(t *testing.T) {
 // A block takes many transactions at once: however many an answer lacks, that is one fault.
 func TestGoneTogether(t *testing.T) {
 	p := newPull(client(config(newPool())))
-	run := make([]Announced, WindowMax)
+	run := make([]Announced, windowMin)
 	for i := range run {
 		run[i] = Announced{ID: chain.HashOf([]byte{byte(i)}), Bytes: 1}
 	}

@@ -16,7 +16,7 @@
 // once, in order. An answer leaves out what has gone meanwhile. A transaction that was rolled back may be announced again, even while
 // its first announcement is outstanding.
 //
-// [ServeRepeating] also announces the source again once a transaction has stayed in it for 10 s, and
+// The server also announces the source again once a transaction has stayed in it for 10 s, and
 // then at intervals that double up to a minute. New transactions have priority over repeated ones.
 //
 // After an answer with few ids the server rests, for up to half a second, before it announces what others may have told the peer of as well; for up to two while
@@ -40,11 +40,10 @@
 // the IDs that are pending at one time, any session waits at most 1.25 times LeaseFor in all. It then
 // ignores leases for LeaseFor. If it had to fetch most of those IDs itself, the next ones share their limit.
 //
-// # Versions
+// # The window
 //
 // A session moves at most one window per two round trips: 320 transactions per second over 100 ms
-// with [WindowMax]. Version 2 ([ProtocolV2], [Client.PullV2], [ServeV2]) has the same messages and
-// allows [WindowMaxV2]. Its client starts with WindowMax, adds one for each accepted transaction, and
+// with 64 IDs. The client starts with 64, adds one for each accepted transaction up to [WindowMax], and
 // takes one off for each refused transaction and for every four known IDs. A reply that takes 50 ms
 // longer than the fastest of the last minutes halves what was added, which leaves room for consensus.
 //
@@ -82,10 +81,10 @@
 //
 // # Limits
 //
-// [WindowMax] or [WindowMaxV2] ids, [TxBytesMax] a transaction, [RequestBytesMax] a request: both sides check them, and the length of every list
+// [WindowMax] ids, [TxBytesMax] a transaction, [RequestBytesMax] a request: both sides check them, and the length of every list
 // is checked before memory is spent on it. Beside its window a client's session holds at most one answer, and 256 refused transactions
-// of 256 KiB in all. Further refused ones wait for the server's repetition. After a full window of
-// version 2, each side keeps about 100 KiB of buffers until the session ends. Answers to
+// of 256 KiB in all. Further refused ones wait for the server's repetition. After a full window,
+// each side keeps about 100 KiB of buffers until the session ends. Answers to
 // RequestIDs are due in 10 s, to RequestTxs in 30 s; a client, and a server that has nothing new, may rest for ever (package keepalive
 // tells whether they live).
 //

@@ -20,7 +20,7 @@ import (
 func TestLyingServer(t *testing.T) {
 	all, bad := sequence(3, 8000), []byte("bad")
 	other := transaction(9, 0, 8000)
-	big := loose(1, WindowMax, 8192) // two requests of half a window
+	big := loose(1, windowMin, 8192) // two requests of half a window
 	short := &MsgReplyIDs{IDs: []Announced{{ID: chain.HashOf(all[0]), Bytes: 7999}}}
 	long := &MsgReplyIDs{IDs: []Announced{{ID: chain.HashOf(all[0]), Bytes: 200000}}}
 	for name, c := range map[string]struct {
@@ -29,7 +29,7 @@ func TestLyingServer(t *testing.T) {
 		taken int // from the liar
 	}{
 		"no ids after a wait":         {[]table.Message{announce()}, StateIDsWait, 0},
-		"more ids than asked for":     {[]table.Message{announce(big...), bring(big[:32]...), announce(loose(100, 33, 100)...)}, StateIDsNow, 32},
+		"more ids than asked for":     {[]table.Message{announce(big...), bring(big[0]), announce(loose(100, 34, 100)...)}, StateIDsNow, 1},
 		"a transaction not asked for": {[]table.Message{announce(all...), bring(other)}, StateTxs, 0},
 		"one of them not asked for":   {[]table.Message{announce(all...), bring(all[0], other)}, StateTxs, 0},
 		"one twice":                   {[]table.Message{announce(all...), bring(all[0], all[0])}, StateTxs, 0},
@@ -100,7 +100,7 @@ func delays(ctx context.Context, pauseMax time.Duration) (long int, err error) {
 	cfg.PauseMax = pauseMax
 	slow := func(ctx context.Context, c p2p.Conn) error {
 		c.Stream = &laggard{c.Stream, func() error { return env.Sleep(ctx, 3*time.Second) }}
-		return Serve(ctx, c, theirs)
+		return servingOnce(theirs)(ctx, c)
 	}
 	r, err := pulling(ctx, client(cfg), func(ctx context.Context) error {
 		for i, raw := range loose(1, 60, 100) {
@@ -116,7 +116,7 @@ func delays(ctx context.Context, pauseMax time.Duration) (long int, err error) {
 			}
 		}
 		return nil
-	}, slow, serving(theirs))
+	}, slow, servingOnce(theirs))
 	return long, errors.Join(err, r.honest())
 }
 
@@ -185,7 +185,7 @@ func TestUselessServer(t *testing.T) {
 
 // A valid transaction in each answer does not pay for those that are refused with it, wherever it stands among them.
 func TestValidOnesDoNotPayForRefusedOnes(t *testing.T) {
-	for name, at := range map[string]int{"first": 0, "in the middle": 30, "last": WindowMax - 1} {
+	for name, at := range map[string]int{"first": 0, "in the middle": 30, "last": windowMin - 1} {
 		t.Run(name, func(t *testing.T) {
 			rep := sim.Run(1, func(ctx context.Context) error {
 				us := newPool()
@@ -201,7 +201,7 @@ func TestValidOnesDoNotPayForRefusedOnes(t *testing.T) {
 						return m
 					}
 					m := announce()
-					for i := range WindowMax {
+					for i := range windowMin {
 						next++
 						raw := transaction(next, 1<<30, 100)
 						if i == at {
@@ -212,7 +212,7 @@ func TestValidOnesDoNotPayForRefusedOnes(t *testing.T) {
 					}
 					return m
 				}))
-				if c := us.state.Load(ctx); c.refused > 62*WindowMax || len(c.known) < 50 {
+				if c := us.state.Load(ctx); c.refused > 62*windowMin || len(c.known) < 50 {
 					err = errors.Join(err, fmt.Errorf("%d were refused and %d taken in a minute", c.refused, len(c.known)))
 				}
 				return errors.Join(err, r.honest())
@@ -225,7 +225,7 @@ func TestValidOnesDoNotPayForRefusedOnes(t *testing.T) {
 // Ids that need no fetching do not make a loop either: those of no use cost a request a second, known ones one in 10 ms.
 func TestFloodOfIDs(t *testing.T) {
 	large, known := announce(), announce()
-	for i, raw := range loose(1, WindowMax, 100) {
+	for i, raw := range loose(1, windowMin, 100) {
 		large.IDs = append(large.IDs, Announced{ID: chain.Hash{byte(i)}, Bytes: TxBytesMax})
 		known.IDs = append(known.IDs, announce(raw).IDs...)
 	}
@@ -243,7 +243,7 @@ func TestFloodOfIDs(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			rep := sim.Run(1, func(ctx context.Context) error {
-				us := newPool(loose(1, WindowMax, 100)...)
+				us := newPool(loose(1, windowMin, 100)...)
 				cfg := config(us)
 				cfg.PauseMax, cfg.TxBytesMax = c.pauseMax, 1000
 				r, err := pulling(ctx, client(cfg), func(ctx context.Context) error { return env.Sleep(ctx, 3*time.Second) },

@@ -56,6 +56,13 @@ func serving(src Source) responder {
 	return func(ctx context.Context, c p2p.Conn) error { return Serve(ctx, c, src) }
 }
 
+// servingOnce repeats no announcement during a test, so that all that is offered again is the client's doing.
+func servingOnce(src Source) responder {
+	return func(ctx context.Context, c p2p.Conn) error {
+		return runServer(ctx, c, src, repeater{interval: 24 * time.Hour})
+	}
+}
+
 // answering is a server that makes each answer of a function; nil is a stall.
 func answering(answer func(asked table.Message) table.Message) responder {
 	return func(ctx context.Context, c p2p.Conn) error {

@@ -32,12 +32,12 @@ func TestWithholdersThatTakeTurns(t *testing.T) {
 		"light beside public":        {source: true, light: true, wait: turn},
 		"public beside public":       {wait: turn},
 		"public beside essential":    {holders: true, wait: turn},
-		"a window at a time":         {together: WindowMax, wait: turn},
+		"a window at a time":         {together: windowMin, wait: turn},
 	} {
 		var took time.Duration
 		report := sim.Run(1, func(ctx context.Context) error {
 			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-				all := loose(1, 3*WindowMax, 100)
+				all := loose(1, 3*windowMin, 100)
 				us := newPool()
 				holder := &pull{client: client(config(us)), essential: c.holders}
 				err := stm.Do(ctx, func(tx *stm.Tx) error {

@@ -34,29 +34,18 @@ func TestConfigDefaultsAndRanges(t *testing.T) {
 	}
 }
 
-func TestVersion2IsNamedSo(t *testing.T) {
-	require.EqualValues(t, 2, ProtocolV2().Version)
-	require.Equal(t, Protocol().Name, ProtocolV2().Name)
-}
-
 // The peer sends only the head of a frame, with a tag that no message has.
-func TestEachSideHasTheFrameLimitOfItsVersion(t *testing.T) {
+func TestEachSideHasAFrameLimit(t *testing.T) {
 	c, src := client(config(newPool())), newPool()
-	with := func(serve serveFunc) responder {
-		return func(ctx context.Context, conn p2p.Conn) error { return serve(ctx, conn, src) }
-	}
+	const bytesMax = 64 << 10
 	for name, side := range map[string]struct {
-		run      responder
-		state    table.StateID
-		bytesMax uint32
+		run   responder
+		state table.StateID
 	}{
-		"Pull":           {c.Pull, StateIDsWait, 4 << 10},
-		"PullV2":         {c.PullV2, StateIDsWait, 64 << 10},
-		"Serve":          {with(Serve), StateIdle, 4 << 10},
-		"ServeRepeating": {with(ServeRepeating), StateIdle, 4 << 10},
-		"ServeV2":        {with(ServeV2), StateIdle, 64 << 10},
+		"Pull":  {c.Pull, StateIDsWait},
+		"Serve": {serving(src), StateIdle},
 	} {
-		for size, want := range map[uint32]p2p.ViolationKind{side.bytesMax: p2p.WrongTag, side.bytesMax + 1: p2p.Oversize} {
+		for size, want := range map[uint32]p2p.ViolationKind{bytesMax: p2p.WrongTag, bytesMax + 1: p2p.Oversize} {
 			simulate(t, func(ctx context.Context) {
 				mine, theirs := p2ptest.Pipe(ctx)
 				_, err := theirs.Write(append(binary.BigEndian.AppendUint32(nil, size), 99))

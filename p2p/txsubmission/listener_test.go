@@ -105,7 +105,7 @@ func (l *listener) await(most uint16) (tickets []uint64, took time.Duration) {
 
 func (l *listener) expect(took time.Duration, tickets ...uint64) {
 	l.t.Helper()
-	gotTickets, gotTook := l.await(WindowMax)
+	gotTickets, gotTook := l.await(windowMin)
 	require.Equal(l.t, tickets, gotTickets)
 	require.Equal(l.t, took, gotTook)
 }

@@ -7,30 +7,22 @@ import (
 	"github.com/synodkit/synod/p2p/table"
 )
 
-// In a session of version 2, WindowMaxV2 replaces WindowMax in all of these messages.
-
 // MsgAwaitIDs acknowledges all ids that are outstanding and asks for up to Max (1 to WindowMax) that follow, as soon as there is one.
 type MsgAwaitIDs struct {
 	_        struct{} `cbor:",toarray"`
 	Ack, Max uint16
-
-	version version `cbor:"-"`
 }
 
 // MsgRequestIDs acknowledges the oldest Ack ids, at least one but not all, and asks for up to Max (1 to WindowMax) that follow, if there are any now.
 type MsgRequestIDs struct {
 	_        struct{} `cbor:",toarray"`
 	Ack, Max uint16
-
-	version version `cbor:"-"`
 }
 
 // MsgReplyIDs announces transactions, each after those it depends on. Only the answer to RequestIDs may be empty.
 type MsgReplyIDs struct {
 	_   struct{}    `cbor:",toarray"`
 	IDs []Announced // at most WindowMax
-
-	version version `cbor:"-"`
 }
 
 // Announced is a transaction as it is announced.
@@ -44,16 +36,12 @@ type Announced struct {
 type MsgRequestTxs struct {
 	_   struct{}     `cbor:",toarray"`
 	IDs []chain.Hash // 1 to WindowMax
-
-	version version `cbor:"-"`
 }
 
 // MsgReplyTxs brings them in the order asked for, without those that are gone.
 type MsgReplyTxs struct {
 	_   struct{} `cbor:",toarray"`
 	Txs [][]byte // each of 1 to TxBytesMax bytes
-
-	version version `cbor:"-"`
 }
 
 // MsgDone ends the session.
@@ -61,23 +49,23 @@ type MsgDone struct{}
 
 // ParseFrom implements table.Message.
 func (m *MsgAwaitIDs) ParseFrom(b []byte) error {
-	if err := parseBody(b, m, &m.version); err != nil {
+	if err := table.ParseBody(b, m); err != nil {
 		return err
 	}
-	return checkWindow(m.Ack, m.Max, m.version)
+	return checkWindow(m.Ack, m.Max)
 }
 
 // ParseFrom implements table.Message.
 func (m *MsgRequestIDs) ParseFrom(b []byte) error {
-	if err := parseBody(b, m, &m.version); err != nil {
+	if err := table.ParseBody(b, m); err != nil {
 		return err
 	}
-	return checkWindow(m.Ack, m.Max, m.version)
+	return checkWindow(m.Ack, m.Max)
 }
 
 // ParseFrom implements table.Message.
 func (m *MsgReplyIDs) ParseFrom(b []byte) error {
-	if err := parseList(b, 0, m, &m.version); err != nil {
+	if err := parseList(b, 0, m); err != nil {
 		return err
 	}
 	for _, a := range m.IDs {
@@ -89,11 +77,11 @@ func (m *MsgReplyIDs) ParseFrom(b []byte) error {
 }
 
 // ParseFrom implements table.Message.
-func (m *MsgRequestTxs) ParseFrom(b []byte) error { return parseList(b, 1, m, &m.version) }
+func (m *MsgRequestTxs) ParseFrom(b []byte) error { return parseList(b, 1, m) }
 
 // ParseFrom implements table.Message.
 func (m *MsgReplyTxs) ParseFrom(b []byte) error {
-	if err := parseList(b, 0, m, &m.version); err != nil {
+	if err := parseList(b, 0, m); err != nil {
 		return err
 	}
 	for _, tx := range m.Txs {
@@ -104,25 +92,17 @@ func (m *MsgReplyTxs) ParseFrom(b []byte) error {
 	return nil
 }
 
-func checkWindow(ack, most uint16, v version) error {
-	if size := uint16(v.windowMax()); ack > size || most == 0 || most > size {
-		return fmt.Errorf("txsubmission: %d acknowledged of at most %d, %d asked for of 1 to %d", ack, size, most, size)
+func checkWindow(ack, most uint16) error {
+	if ack > WindowMax || most == 0 || most > WindowMax {
+		return fmt.Errorf("txsubmission: %d acknowledged of at most %d, %d asked for of 1 to %d", ack, WindowMax, most, WindowMax)
 	}
 	return nil
 }
 
 // parseList parses a message that is one array. Its length is checked in front, before anything is allocated for it.
-func parseList(b []byte, least int, m any, v *version) error {
-	if n := table.FirstList(b); n < least || n > v.windowMax() {
-		return fmt.Errorf("txsubmission: %d elements, of %d to %d", n, least, v.windowMax())
+func parseList(b []byte, least int, m any) error {
+	if n := table.FirstList(b); n < least || n > WindowMax {
+		return fmt.Errorf("txsubmission: %d elements, of %d to %d", n, least, WindowMax)
 	}
-	return parseBody(b, m, v)
-}
-
-// parseBody keeps the message's version, which parsing resets: a session reuses its messages.
-func parseBody(b []byte, m any, v *version) error {
-	kept := *v
-	err := table.ParseBody(b, m)
-	*v = kept
-	return err
+	return table.ParseBody(b, m)
 }

@@ -68,7 +68,7 @@ func TestParseRefuses(t *testing.T) {
 		"a wait for none":          &MsgAwaitIDs{Ack: 1},
 		"a wait above the window":  &MsgAwaitIDs{Max: WindowMax + 1},
 		"too many ids":             ids(WindowMax+1, 1),
-		"far too many ids":         ids(300, 1),
+		"far too many ids":         ids(5*WindowMax, 1),
 		"an empty transaction":     ids(1, 0),
 		"a large transaction":      ids(1, TxBytesMax+1),
 		"a request for none":       &MsgRequestTxs{},

@@ -10,7 +10,7 @@ import (
 
 // The limits that both sides hold each other to.
 const (
-	WindowMax       = 64        // ids announced and not yet acknowledged
+	WindowMax       = 1024      // ids announced and not yet acknowledged
 	TxBytesMax      = 256 << 10 // a transaction's size; a server does not announce larger ones
 	RequestBytesMax = 256 << 10 // the announced sizes of one request's transactions, in all
 )
@@ -31,29 +31,11 @@ const (
 )
 
 // Protocol is the table.
-func Protocol() *table.Protocol { return version1.protocol() }
-
-// WindowMaxV2 takes the place of [WindowMax] in version 2.
-const WindowMaxV2 = 1024
-
-// version selects the limits of a session or a message. The zero value is version 1.
-type version uint8
-
-const (
-	version1 version = iota
-	version2
-)
-
-func (v version) number() uint16 { return uint16(v) + 1 }
-
-func (v version) windowMax() int { return [...]int{WindowMax, WindowMaxV2}[v] }
-
-func (v version) protocol() *table.Protocol {
-	size := uint64(v.windowMax())
-	idsBytes, txsBytes := 64*v.windowMax(), RequestBytesMax+16*v.windowMax()
+func Protocol() *table.Protocol {
+	const idsBytes, txsBytes = 64 * WindowMax, RequestBytesMax + 16*WindowMax
 	idle, wait, now, txs := []table.StateID{StateIdle}, []table.StateID{StateIDsWait}, []table.StateID{StateIDsNow}, []table.StateID{StateTxs}
 	return &table.Protocol{
-		Name: "txsubmission", Version: v.number(), Initial: StateIdle,
+		Name: "txsubmission", Version: 2, Initial: StateIdle,
 		States: []table.State{
 			{Name: StateIdle, Agency: table.Initiator, BytesMax: idsBytes, Timeout: table.Forever},
 			{Name: StateIDsWait, Agency: table.Responder, BytesMax: idsBytes, Timeout: table.Forever},
@@ -61,14 +43,14 @@ func (v version) protocol() *table.Protocol {
 			{Name: StateTxs, Agency: table.Responder, BytesMax: txsBytes, Timeout: txsLimit},
 			{Name: StateDone},
 		},
-		Values: []table.Value{{Name: outstanding, Max: size}, {Name: granted, Max: size}},
+		Values: []table.Value{{Name: outstanding, Max: WindowMax}, {Name: granted, Max: WindowMax}},
 		Messages: []table.MessageSpec{
 			{Tag: 0, Name: "AwaitIDs", From: idle, To: StateIDsWait, New: table.New[MsgAwaitIDs],
 				Rules: append([]table.Rule{{Op: table.Equals, Field: "Ack", Of: ack, Value: outstanding}}, window()...)},
 			{Tag: 1, Name: "RequestIDs", From: idle, To: StateIDsNow, New: table.New[MsgRequestIDs],
-				Rules: append([]table.Rule{{Op: table.Within, Field: "Ack", Of: ack, Min: 1, Max: size}}, window()...)},
-			{Tag: 2, Name: "ReplyIDs", From: wait, To: StateIdle, New: table.New[MsgReplyIDs], Rules: announced(1, size)},
-			{Tag: 2, Name: "ReplyIDs", From: now, To: StateIdle, New: table.New[MsgReplyIDs], Rules: announced(0, size)},
+				Rules: append([]table.Rule{{Op: table.Within, Field: "Ack", Of: ack, Min: 1, Max: WindowMax}}, window()...)},
+			{Tag: 2, Name: "ReplyIDs", From: wait, To: StateIdle, New: table.New[MsgReplyIDs], Rules: announced(1)},
+			{Tag: 2, Name: "ReplyIDs", From: now, To: StateIdle, New: table.New[MsgReplyIDs], Rules: announced(0)},
 			{Tag: 3, Name: "RequestTxs", From: idle, To: StateTxs, New: table.New[MsgRequestTxs]},
 			{Tag: 4, Name: "ReplyTxs", From: txs, To: StateIdle, New: table.New[MsgReplyTxs]},
 			{Tag: 5, Name: "Done", From: idle, To: StateDone, New: table.New[MsgDone]},
@@ -92,10 +74,10 @@ func window() []table.Rule {
 }
 
 // announced is what an answer with ids does: there are at least least, and no more than were asked for.
-func announced(least, size uint64) []table.Rule {
+func announced(least uint64) []table.Rule {
 	count := func(m table.Message) uint64 { return uint64(len(m.(*MsgReplyIDs).IDs)) }
 	return []table.Rule{
-		{Op: table.Within, Field: "len(IDs)", Of: count, Min: least, Max: size},
+		{Op: table.Within, Field: "len(IDs)", Of: count, Min: least, Max: WindowMax},
 		{Op: table.AtMost, Field: "len(IDs)", Of: count, Value: granted},
 		{Op: table.Add, Field: "len(IDs)", Of: count, Value: outstanding},
 	}

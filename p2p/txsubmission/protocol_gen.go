@@ -14,7 +14,7 @@ import (
 // sharedTable is that of all sessions. It is never written.
 var sharedTable = Protocol()
 
-// NewInitiator starts txsubmission/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// NewInitiator starts txsubmission/2 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
@@ -112,7 +112,7 @@ func (s InitiatorTxs) Recv() (*MsgReplyTxs, InitiatorIdle, error) {
 	return got, InitiatorIdle{next}, nil
 }
 
-// NewResponder starts txsubmission/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// NewResponder starts txsubmission/2 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)

@@ -13,12 +13,10 @@ import (
 )
 
 // Pull runs the initiator's side with one peer until ctx or the session ends; it never returns nil. When it returns, it leases nothing.
-func (c *Client) Pull(ctx context.Context, conn p2p.Conn) error { return c.run(ctx, conn, version1) }
-
-func (c *Client) run(ctx context.Context, conn p2p.Conn, v version) error {
-	idle, s := v.initiator(ctx, conn)
+func (c *Client) Pull(ctx context.Context, conn p2p.Conn) error {
+	idle, s := NewInitiator(ctx, conn)
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
-	p := c.newPull(&conn, s, v)
+	p := c.newPull(&conn, s)
 	for {
 		step := p.fetch
 		switch {
@@ -34,9 +32,9 @@ func (c *Client) run(ctx context.Context, conn p2p.Conn, v version) error {
 	}
 }
 
-// newPull is apart from run to keep that frame small. With 100 bytes more, each idle session's stack doubles.
-func (c *Client) newPull(conn *p2p.Conn, s *p2p.Session, v version) *pull {
-	return &pull{client: c, conn: *conn, sink: c.cfg.Sink(conn.Peer), s: s, window: newWindow(v)}
+// newPull is apart from Pull to keep that frame small. With 100 bytes more, each idle session's stack doubles.
+func (c *Client) newPull(conn *p2p.Conn, s *p2p.Session) *pull {
+	return &pull{client: c, conn: *conn, sink: c.cfg.Sink(conn.Peer), s: s}
 }
 
 // pull is one session.

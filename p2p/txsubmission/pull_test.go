@@ -203,7 +203,7 @@ func TestCancelPull(t *testing.T) {
 		set   func(p *pool, cfg *Config)
 	}{
 		"in IDsWait": {serving(newPool()), nil},
-		"in IDsNow":  {dictate(announce(loose(1, WindowMax, 8192)...), bring(loose(1, 32, 8192)...)), nil},
+		"in IDsNow":  {dictate(announce(loose(1, windowMin, 8192)...), bring(loose(1, 32, 8192)...)), nil},
 		"in Txs":     {dictate(announce(all...)), nil},
 		"in Offer": {serving(newPool(all...)), func(_ *pool, cfg *Config) {
 			cfg.offer(func(ctx context.Context, _ []byte) error { return env.Sleep(ctx, time.Hour) })
@@ -213,7 +213,7 @@ func TestCancelPull(t *testing.T) {
 		}},
 		"waiting for room to ask":   {serving(newPool(all...)), func(p *pool, _ *Config) { p.bytesMax = 1 }},
 		"waiting for room to offer": {serving(newPool(all...)), func(p *pool, _ *Config) { p.countMax = 2 }},
-		"pausing":                   {serving(newPool(loose(1, WindowMax, 100)...)), func(_ *pool, cfg *Config) { cfg.offer(func(context.Context, []byte) error { return errRefused }) }},
+		"pausing":                   {serving(newPool(loose(1, windowMin, 100)...)), func(_ *pool, cfg *Config) { cfg.offer(func(context.Context, []byte) error { return errRefused }) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBoth(t, func(ctx context.Context) error {

@@ -17,9 +17,9 @@ const (
 // behind, or dropped it since, and the protocol has no message by which it could say so. The same sweeps
 // announce what muted routes have held back.
 type repeater struct {
-	interval time.Duration // zero: nothing is repeated
-	due      time.Time     // of the next look at the source; zero if none is planned
-	mark     uint64        // tickets up to this one had been announced when due was set
+	interval time.Duration
+	due      time.Time // of the next look at the source; zero if none is planned
+	mark     uint64    // tickets up to this one had been announced when due was set
 	sweeping bool
 	cursor   uint64 // the last ticket that the sweep has passed
 	end      uint64 // the last ticket of the sweep
@@ -66,7 +66,7 @@ func (r repeater) step(tx *stm.Tx, src Source, most int, add func(ticket uint64,
 // plan schedules the next look if something was announced since the last, so an idle session has
 // no timer.
 func (r repeater) plan(tx *stm.Tx, announced uint64) repeater {
-	if r.interval > 0 && r.due.IsZero() && !r.sweeping && announced > r.mark {
+	if r.due.IsZero() && !r.sweeping && announced > r.mark {
 		r.due, r.mark = env.Time(tx).Add(r.interval), announced
 	}
 	return r

@@ -31,7 +31,7 @@ func TestRepetitionsBackOffAndEnd(t *testing.T) {
 	r := sim.Run(1, func(ctx context.Context) error {
 		s.src = lingering{until: env.Now(ctx).Add(200 * time.Second)}
 		for second := range 400 {
-			b, err := stm.Query(ctx, func(tx *stm.Tx) *batch { return s.next(tx, WindowMax) })
+			b, err := stm.Query(ctx, func(tx *stm.Tx) *batch { return s.next(tx, windowMin) })
 			if err != nil {
 				return err
 			}

@@ -15,7 +15,7 @@ import (
 
 // The limits of a session's retries. They hold for trusted peers too, which relay what anybody sends them.
 const (
-	keptMax      = 4 * WindowMax
+	keptMax      = 4 * windowMin
 	keptBytesMax = RequestBytesMax
 
 	// keepFor outlasts the interval between repetitions, each of which starts it anew. So a transaction
@@ -23,7 +23,7 @@ const (
 	keepFor = repeatMax + repeatMin
 	// retryPause, for each transaction that is refused again, allows retries as many checks as
 	// fetches: a window a second.
-	retryPause = time.Second / WindowMax
+	retryPause = time.Second / windowMin
 )
 
 // retryQueue holds a session's refused transactions, in the peer's order. The node may merely be

@@ -109,7 +109,7 @@ func TestRetriesPrecedeAReplyOnlyAfterANewTip(t *testing.T) {
 }
 
 func TestPauseBetweenPassesFollowsTheNewestTransaction(t *testing.T) {
-	all := loose(1, WindowMax, 8)
+	all := loose(1, windowMin, 8)
 	simulate(t, func(ctx context.Context) {
 		j := newJudging()
 		pauses := func(want ...time.Duration) {

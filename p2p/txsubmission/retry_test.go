@@ -54,22 +54,17 @@ func (f follower) follow(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-func repeating(src Source) responder {
-	return func(ctx context.Context, c p2p.Conn) error { return ServeRepeating(ctx, c, src) }
-}
-
 func TestRefusedTransactionsEnterOnceTheNodeHasCaughtUp(t *testing.T) {
 	raws := sequence(21, 8)
 	for _, c := range []struct {
 		name        string
 		idle, lag   time.Duration // without blocks, and then with blocks that do not help
-		server      func(Source) responder
-		requestsMax int // for one transaction
+		requestsMax int           // for one transaction
 	}{
-		{"a block behind", time.Second, 0, serving, 1},
-		{"an hour without blocks", time.Hour, 0, repeating, 63},
-		{"many blocks behind", 0, 5 * time.Second, serving, 1},
-		{"between two repetitions", 0, 140 * time.Second, repeating, 5},
+		{"a block behind", time.Second, 0, 1},
+		{"an hour without blocks", time.Hour, 0, 63},
+		{"many blocks behind", 0, 5 * time.Second, 1},
+		{"between two repetitions", 0, 140 * time.Second, 5},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			require.NoError(t, sim.Run(1, func(ctx context.Context) error {
@@ -81,7 +76,7 @@ func TestRefusedTransactionsEnterOnceTheNodeHasCaughtUp(t *testing.T) {
 					ctx, cancel := env.WithTimeout(ctx, pauseDefault+time.Millisecond)
 					defer cancel()
 					return f.has(ctx, raws...)
-				}, c.server(newPool(raws[1:]...)))
+				}, serving(newPool(raws[1:]...)))
 				if _, most := r.asked(); most > c.requestsMax {
 					return fmt.Errorf("a transaction was fetched %d times", most)
 				}
@@ -104,7 +99,7 @@ func TestRetriesAreBounded(t *testing.T) {
 				f, raws := newFollower(), sequence(c.count+1, c.bytes)
 				_, err := pulling(ctx, client(f.config()), func(ctx context.Context) error {
 					return errors.Join(env.Sleep(ctx, time.Minute), f.extend(ctx, raws[0]), env.Sleep(ctx, time.Minute))
-				}, serving(newPool(raws[1:]...)))
+				}, servingOnce(newPool(raws[1:]...)))
 				return errors.Join(err, f.tally(ctx, c.count+c.kept, c.count))
 			}).Err)
 		})
@@ -112,14 +107,14 @@ func TestRetriesAreBounded(t *testing.T) {
 }
 
 func TestRetriesOfInvalidTransactionsAreSlowAndEnd(t *testing.T) {
-	const count = 2 * WindowMax
+	const count = 2 * windowMin
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
 		f := newFollower()
 		_, err := pulling(ctx, client(f.config()), func(ctx context.Context) error {
 			if err := errors.Join(env.Sleep(ctx, 10*time.Second), f.follow(ctx, 10*time.Second)); err != nil {
 				return err
 			}
-			if retries := f.state.Load(ctx).offers - count; retries > 10*WindowMax {
+			if retries := f.state.Load(ctx).offers - count; retries > 10*windowMin {
 				return fmt.Errorf("%d retries in 10 s", retries)
 			}
 			if err := f.follow(ctx, keepFor); err != nil {
@@ -127,7 +122,7 @@ func TestRetriesOfInvalidTransactionsAreSlowAndEnd(t *testing.T) {
 			}
 			offers := f.state.Load(ctx).offers
 			return errors.Join(f.follow(ctx, time.Minute), f.tally(ctx, offers, offers))
-		}, serving(newPool(sequence(count+1, 8)[1:]...)))
+		}, servingOnce(newPool(sequence(count+1, 8)[1:]...)))
 		return err
 	}).Err)
 }
@@ -150,7 +145,7 @@ func TestTransactionThatIsNoLongerAnnouncedIsNotRetried(t *testing.T) {
 		_, err := pulling(ctx, client(f.config()), func(ctx context.Context) error {
 			return errors.Join(env.Sleep(ctx, time.Second), peer.remove(ctx, raws[1]),
 				env.Sleep(ctx, 2*repeatMax), f.extend(ctx, raws[0]), env.Sleep(ctx, time.Minute))
-		}, repeating(peer))
+		}, serving(peer))
 		return errors.Join(err, f.tally(ctx, 1, 1))
 	}).Err)
 }
@@ -166,7 +161,7 @@ func TestRetriesCostAWindowASecondForEachPeer(t *testing.T) {
 				offers++
 				return errRefused
 			})
-			c, source := client(cfg), newPool(loose(1, 4*WindowMax, 8)...)
+			c, source := client(cfg), newPool(loose(1, 4*windowMin, 8)...)
 			inner, stop := env.WithCancel(ctx)
 			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 				defer stop()
@@ -174,7 +169,7 @@ func TestRetriesCostAWindowASecondForEachPeer(t *testing.T) {
 					a, b := simnet.NewLink(ctx, simnet.Config{Latency: time.Millisecond}).Pipe()
 					conn := p2p.Conn{Peer: p2p.PeerID(fmt.Sprint(i)), Stream: a, Essential: func(context.Context) bool { return trusted }}
 					s.Go("server", func(context.Context) error {
-						_ = Serve(inner, p2p.Conn{Peer: "client", Stream: b}, source) // ends with the test
+						_ = servingOnce(source)(inner, p2p.Conn{Peer: "client", Stream: b}) // ends with the test
 						return nil
 					})
 					s.Go("client", func(context.Context) error {
@@ -189,7 +184,7 @@ func TestRetriesCostAWindowASecondForEachPeer(t *testing.T) {
 				if err := f.follow(ctx, seconds*time.Second); err != nil {
 					return err
 				}
-				if most := peers * seconds * WindowMax; offers < most/2 || offers > most {
+				if most := peers * seconds * windowMin; offers < most/2 || offers > most {
 					return fmt.Errorf("%d retries, want %d to %d", offers, most/2, most)
 				}
 				return nil

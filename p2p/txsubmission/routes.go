@@ -8,8 +8,8 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// RelaySource is a [Source] that knows where its transactions came from. With one, [ServeRepeating] and
-// [ServeV2] hold back the announcements that the peer has proved not to need.
+// RelaySource is a [Source] that knows where its transactions came from. With one, [Serve]
+// holds back the announcements that the peer has proved not to need.
 type RelaySource interface {
 	Source
 	// From names the peer that brought the transaction at a ticket. It is empty for a local one.

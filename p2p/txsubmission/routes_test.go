@@ -46,7 +46,7 @@ func (r *relaying) add(lane string, count int) uint64 {
 // round returns the tickets of one answer. The peer asks for all of them, or for none.
 func (r *relaying) round(ask bool) (tickets []uint64) {
 	s := r.server
-	b, _ := stm.Query(r.ctx, func(tx *stm.Tx) *batch { return s.next(tx, WindowMax) })
+	b, _ := stm.Query(r.ctx, func(tx *stm.Tx) *batch { return s.next(tx, windowMin) })
 	for i, a := range s.announce(r.ctx, b).IDs {
 		tickets, s.outstanding[i].asked = append(tickets, binary.BigEndian.Uint64(a.ID[:])), ask
 	}
@@ -82,7 +82,7 @@ func TestOnlyTheMutedRouteIsHeldBack(t *testing.T) {
 func TestAFloodCannotHideWhatWasHeldBack(t *testing.T) {
 	withMutedRoute(t, func(r *relaying) {
 		hidden := r.add("a", 1)
-		r.add("", 100*WindowMax)
+		r.add("", 100*windowMin)
 		require.NotContains(t, r.round(true), hidden)
 		require.NoError(t, env.Sleep(r.ctx, longestTurn))
 		require.Contains(t, r.round(true), hidden)
@@ -197,19 +197,19 @@ func TestWaitForATurnGrowsWithThePeers(t *testing.T) {
 // New IDs keep coming while a turn of several answers is under way.
 func TestTurnSharesItsAnswersAndIsNotBegunAgain(t *testing.T) {
 	withMutedRoute(t, func(r *relaying) {
-		last := r.add("a", 2*WindowMax)
+		last := r.add("a", 2*windowMin)
 		require.Empty(t, r.round(false))
 		var held []uint64
 		for range 4 {
 			require.NoError(t, env.Sleep(r.ctx, turnWaitMax))
 			r.add("a", 1)
-			r.add("", WindowMax/2)
+			r.add("", windowMin/2)
 			tickets := r.round(false)
-			require.Len(t, tickets, WindowMax)
-			held = append(held, tickets[:WindowMax/2]...)
+			require.Len(t, tickets, windowMin)
+			held = append(held, tickets[:windowMin/2]...)
 		}
 		require.Equal(t, last, held[len(held)-1])
-		require.Len(t, slices.Compact(held), 2*WindowMax)
+		require.Len(t, slices.Compact(held), 2*windowMin)
 	})
 }
 
@@ -221,7 +221,7 @@ func TestAnnouncementKeepsItsRouteInATurn(t *testing.T) {
 		require.NoError(t, env.Sleep(r.ctx, longestTurn))
 		r.add("b", 1)
 		s := r.server
-		b, err := stm.Query(r.ctx, func(tx *stm.Tx) *batch { return s.next(tx, WindowMax) })
+		b, err := stm.Query(r.ctx, func(tx *stm.Tx) *batch { return s.next(tx, windowMin) })
 		require.NoError(t, err)
 		require.Len(t, s.announce(r.ctx, b).IDs, 2)
 		require.Same(t, s.routes.named("a"), s.outstanding[0].route)

@@ -25,23 +25,17 @@ type Source interface {
 }
 
 // Serve runs the responder's side until the client says Done (nil) or the session ends otherwise.
+// It announces transactions again while they stay in the source, so that a peer that has refused or
+// dropped one gets another chance.
 func Serve(ctx context.Context, c p2p.Conn, src Source) error {
-	return runServer(ctx, c, src, version1, repeater{})
+	return runServer(ctx, c, src, repeater{interval: repeatMin})
 }
 
-// ServeRepeating is like [Serve], but announces transactions again while they stay in the source, so
-// that a peer that has refused or dropped one gets another chance. It works with every client.
-func ServeRepeating(ctx context.Context, c p2p.Conn, src Source) error {
-	return runServer(ctx, c, src, version1, repeater{interval: repeatMin})
-}
-
-func runServer(ctx context.Context, c p2p.Conn, src Source, v version, repeat repeater) error {
-	idle, session := v.responder(ctx, c)
+func runServer(ctx context.Context, c p2p.Conn, src Source, repeat repeater) error {
+	idle, session := NewResponder(ctx, c)
 	defer func() { _ = session.Close(closeLimit) }() // if it has not ended by an error of its own, what was sent still arrives
 	s := &server{s: session, src: src, rest: restMin, repeat: repeat}
-	if repeat.interval > 0 {
-		s.routes.src, _ = src.(RelaySource)
-	}
+	s.routes.src, _ = src.(RelaySource)
 	for {
 		m, err := idle.Recv()
 		if err != nil {
@@ -85,7 +79,7 @@ type announcement struct {
 	route  *route // nil for a local transaction
 }
 
-// The server rests after an answer with few ids; after WindowMax or more not at all. So what comes after a quiet time is announced at once, and on a busy network a peer
+// The server rests after an answer with few ids; after windowMin or more not at all. So what comes after a quiet time is announced at once, and on a busy network a peer
 // hears of several transactions together, most of which others have told it of as well. It rests restMin, and up to restMax while the peer asks for none of them.
 const (
 	restMin = 500 * time.Millisecond
@@ -107,7 +101,7 @@ func (s *server) awaited(ctx context.Context, m *ResponderIdleAwaitIDs) (idle Re
 		}
 		reply, now := s.announce(ctx, b), env.Now(ctx)
 		if len(b.ids) > 0 {
-			s.rested = now.Add(s.rest * time.Duration(WindowMax-len(b.ids)) / WindowMax)
+			s.rested = now.Add(s.rest * time.Duration(windowMin-len(b.ids)) / windowMin)
 			return m.Next.ReplyIDs(reply)
 		}
 		if b.heldBack && now.Before(s.repeat.turn) { // or each transaction would wake every session

@@ -22,6 +22,7 @@ type tap struct {
 	rounds   int // requests for ids
 	sizes    map[chain.Hash]int
 	window   int
+	widest   int // the largest window that the client has granted
 	inFlight int // announced bytes of the request under way
 	most     int // of inFlight
 	err      error
@@ -92,6 +93,7 @@ func (t *tap) note(m table.Message) {
 func (t *tap) judge(ack, most int) {
 	t.rounds++
 	t.window -= ack
+	t.widest = max(t.widest, t.window+most)
 	if t.window < 0 || t.window+most > WindowMax {
 		t.err = errors.Join(t.err, fmt.Errorf("%d ids asked for beside %d", most, t.window))
 	}

@@ -91,11 +91,11 @@ func TestTranscripts(t *testing.T) {
 			<- ReplyIDs #1:100 #2:200
 			-> RequestTxs #1 #2
 			<- ReplyTxs #1 #2
-			-> AwaitIDs ack 2 max 64
+			-> AwaitIDs ack 2 max 66
 			<- ReplyIDs #3:300
 			-> RequestTxs #3
 			<- ReplyTxs #3
-			-> AwaitIDs ack 1 max 64
+			-> AwaitIDs ack 1 max 67
 			rests`},
 		{name: "what we have is acknowledged and not fetched", input: `
 			ours 1 100
@@ -125,7 +125,7 @@ func TestTranscripts(t *testing.T) {
 			<- ReplyTxs #3
 			-> RequestTxs #4
 			<- ReplyTxs #4
-			-> AwaitIDs ack 4 max 64
+			-> AwaitIDs ack 4 max 68
 			rests`},
 		{name: "what is gone is left out and forgotten", input: `
 			theirs 1 100
@@ -135,7 +135,7 @@ func TestTranscripts(t *testing.T) {
 			<- ReplyIDs #1:100 #2:100 #3:100
 			-> RequestTxs #1 #2 #3
 			<- ReplyTxs #1 #3
-			-> AwaitIDs ack 3 max 64
+			-> AwaitIDs ack 3 max 66
 			rests`},
 		{name: "a refused one does not stop those behind it", input: `
 			theirs 1 100 77
@@ -144,7 +144,7 @@ func TestTranscripts(t *testing.T) {
 			<- ReplyIDs #1:100 #2:100
 			-> RequestTxs #1 #2
 			<- ReplyTxs #1 #2
-			-> AwaitIDs ack 2 max 64
+			-> AwaitIDs ack 2 max 65
 			rests`},
 		{name: "what is too large for us is passed over", limit: func(_ *script, cfg *Config) { cfg.TxBytesMax = 200 }, input: `
 			theirs 1 201
@@ -153,7 +153,7 @@ func TestTranscripts(t *testing.T) {
 			<- ReplyIDs #1:201 #2:200
 			-> RequestTxs #2
 			<- ReplyTxs #2
-			-> AwaitIDs ack 2 max 64
+			-> AwaitIDs ack 2 max 65
 			rests`},
 		{name: "a full pool: the session rests with what it has fetched", limit: func(s *script, _ *Config) { s.us.countMax = 2 }, input: `
 			theirs 1 100

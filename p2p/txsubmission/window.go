@@ -2,11 +2,10 @@ package txsubmission
 
 import "time"
 
-// adaptiveWindow is the number of IDs that a client lets its peer have outstanding. It starts at WindowMax
-// and grows only by accepted transactions, so a peer that never was of use costs the same in every version.
+// adaptiveWindow is the number of IDs that a client lets its peer have outstanding. It starts at windowMin
+// and grows only by accepted transactions, so a peer that never was of use never gets a larger one.
 type adaptiveWindow struct {
-	credit   int // beyond WindowMax, in units of 1/knownPerAccepted
-	limit    int // of credit; 0 in version 1
+	credit   int // beyond windowMin, in units of 1/knownPerAccepted
 	previous int // credit after the last reply
 
 	fastest [2]time.Duration // replies of this period and of the one before
@@ -14,6 +13,8 @@ type adaptiveWindow struct {
 }
 
 const (
+	// windowMin is the window with which a session starts.
+	windowMin = 64
 	// knownPerAccepted is how many IDs of known transactions cancel the growth by an accepted one. In a
 	// dense network most announcements are redundant, and large windows would fill the links with them.
 	knownPerAccepted = 4
@@ -24,11 +25,7 @@ const (
 	fastestPeriod = time.Minute
 )
 
-func newWindow(v version) adaptiveWindow {
-	return adaptiveWindow{limit: (v.windowMax() - WindowMax) * knownPerAccepted}
-}
-
-func (w *adaptiveWindow) size() int { return WindowMax + w.credit/knownPerAccepted }
+func (w *adaptiveWindow) size() int { return windowMin + w.credit/knownPerAccepted }
 
 func (w *adaptiveWindow) accepted() { w.add(knownPerAccepted) }
 
@@ -36,7 +33,9 @@ func (w *adaptiveWindow) refused() { w.add(-knownPerAccepted) }
 
 func (w *adaptiveWindow) known(ids int) { w.add(-ids) }
 
-func (w *adaptiveWindow) add(credit int) { w.credit = min(max(w.credit+credit, 0), w.limit) }
+func (w *adaptiveWindow) add(credit int) {
+	w.credit = min(max(w.credit+credit, 0), (WindowMax-windowMin)*knownPerAccepted)
+}
 
 // replied ends a request, after its transactions are counted. A slow reply earns nothing, and halves
 // the credit.

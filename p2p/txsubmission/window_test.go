@@ -15,21 +15,21 @@ import (
 )
 
 func TestWindowCountsTransactions(t *testing.T) {
-	w := newWindow(version2)
+	w := adaptiveWindow{}
 	w.refused()
 	for range 10 {
 		w.accepted()
 	}
-	require.Equal(t, WindowMax+10, w.size())
+	require.Equal(t, windowMin+10, w.size())
 	w.refused()
-	require.Equal(t, WindowMax+9, w.size())
+	require.Equal(t, windowMin+9, w.size())
 	w.known(12)
-	require.Equal(t, WindowMax+6, w.size())
+	require.Equal(t, windowMin+6, w.size())
 }
 
 // Each reply brings 16 transactions.
 func TestSlowReplyHalvesWhatWasAdded(t *testing.T) {
-	w, now := newWindow(version2), time.Unix(1, 0)
+	w, now := adaptiveWindow{}, time.Unix(1, 0)
 	for i, reply := range []struct {
 		after, took time.Duration // after the last arrival
 		added       int
@@ -49,7 +49,7 @@ func TestSlowReplyHalvesWhatWasAdded(t *testing.T) {
 		}
 		now = now.Add(reply.after)
 		w.replied(now.Add(-reply.took), now)
-		require.Equal(t, WindowMax+reply.added, w.size(), "reply %d", i)
+		require.Equal(t, windowMin+reply.added, w.size(), "reply %d", i)
 	}
 }
 
@@ -66,14 +66,14 @@ func TestOurOwnSlownessDoesNotShrinkTheWindow(t *testing.T) {
 				return dictate(bring(all[:4]...), bring(all[4:]...))(ctx, p2p.Conn{Stream: b})
 			})
 			conn := p2p.Conn{Stream: a}
-			idle, s := version2.initiator(ctx, conn)
-			p := client(cfg).newPull(&conn, s, version2)
+			idle, s := NewInitiator(ctx, conn)
+			p := client(cfg).newPull(&conn, s)
 			for run := range slices.Chunk(announce(all...).IDs, 4) {
 				var err error
 				idle, err = p.request(ctx, idle, run, env.Now(ctx))
 				require.NoError(t, err)
 			}
-			require.Equal(t, WindowMax+len(all), p.window.size())
+			require.Equal(t, windowMin+len(all), p.window.size())
 			return errEnough
 		}), errEnough)
 	})
@@ -81,12 +81,11 @@ func TestOurOwnSlownessDoesNotShrinkTheWindow(t *testing.T) {
 
 func TestPauseComesAfterAWholeWindowOfKnownIDs(t *testing.T) {
 	p := newPull(client(config(newPool())))
-	p.window = newWindow(version2)
-	for range WindowMaxV2 {
+	for range WindowMax {
 		p.window.accepted()
 	}
-	p.pace(t.Context(), plan{known: WindowMaxV2 / 2})
+	p.pace(t.Context(), plan{known: WindowMax / 2})
 	require.Zero(t, p.conduct.until)
-	p.pace(t.Context(), plan{known: WindowMaxV2 / 2})
+	p.pace(t.Context(), plan{known: WindowMax / 2})
 	require.NotZero(t, p.conduct.until)
 }

@@ -13,8 +13,6 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/p2ptest"
-	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simnet"
@@ -31,6 +29,7 @@ type numbered struct {
 	accepted  []int
 	refused   int
 	batchMax  int
+	tap       tap
 }
 
 func (e *numbered) raw(number int) []byte { return transaction(number, 0, 150) }
@@ -76,46 +75,46 @@ func (e *numbered) Offer(_ context.Context, raw []byte) error {
 }
 
 // pullFor runs one session for 5 s, with 100 ms per round trip. A bandwidth of 0 is unlimited.
-func (e numbered) pullFor(t *testing.T, v version, bytesPerSecond int) *numbered {
+func (e numbered) pullFor(t *testing.T, bytesPerSecond int) *numbered {
 	e.numbers = map[chain.Hash]int{}
 	cfg := config(nil)
 	cfg.Sink = func(p2p.PeerID) Sink { return &e }
 	c := client(cfg)
-	pull, serve := c.Pull, ServeRepeating
-	if v == version2 {
-		pull, serve = c.PullV2, ServeV2
-	}
 	r := sim.Run(1, func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			link := simnet.Config{Latency: 50 * time.Millisecond, BytesPerSecond: bytesPerSecond, WindowBytes: 256 << 10}
 			a, b := simnet.NewLink(ctx, link).Pipe()
-			s.Go("server", func(ctx context.Context) error { return serve(ctx, p2p.Conn{Peer: "client", Stream: b}, &e) })
-			s.Go("client", func(ctx context.Context) error { return pull(ctx, p2p.Conn{Peer: "server", Stream: a}) })
+			e.tap = tap{Stream: a, bytesMax: RequestBytesMax}
+			s.Go("server", func(ctx context.Context) error { return Serve(ctx, p2p.Conn{Peer: "client", Stream: b}, &e) })
+			s.Go("client", func(ctx context.Context) error { return c.Pull(ctx, p2p.Conn{Peer: "server", Stream: &e.tap}) })
 			return errors.Join(env.Sleep(ctx, 5*time.Second), errEnough)
 		})
 	})
 	require.ErrorIs(t, r.Err, errEnough)
 	require.NotErrorIs(t, r.Err, errMalformed, "a transaction was offered before VerifyBatch saw it")
+	require.NoError(t, e.tap.err)
 	require.True(t, slices.IsSorted(e.accepted))
 	return &e
 }
 
-func TestVersion2UsesALongLink(t *testing.T) {
-	v1, v2 := numbered{}.pullFor(t, version1, 0), numbered{}.pullFor(t, version2, 0)
-	t.Logf("%d and %d transactions", len(v1.accepted), len(v2.accepted))
-	require.Greater(t, len(v2.accepted), 13*len(v1.accepted))
-	require.Equal(t, len(v2.accepted), v2.accepted[len(v2.accepted)-1], "none is left out")
-	require.Equal(t, verifyMax, v2.batchMax)
+// withSmallWindow is what pullFor would bring if the window never grew: one window per two round trips.
+const withSmallWindow = 25 * windowMin
+
+func TestWindowGrowsOnALongLink(t *testing.T) {
+	e := numbered{}.pullFor(t, 0)
+	require.Greater(t, len(e.accepted), 13*withSmallWindow)
+	require.Equal(t, len(e.accepted), e.accepted[len(e.accepted)-1], "none is left out")
+	require.Equal(t, verifyMax, e.batchMax)
 }
 
-func TestVersion2LeavesRoomOnASlowLink(t *testing.T) {
+func TestWindowLeavesRoomOnASlowLink(t *testing.T) {
 	const bandwidth = 500_000
-	v1, v2 := numbered{}.pullFor(t, version1, bandwidth), numbered{}.pullFor(t, version2, bandwidth)
-	require.Greater(t, len(v2.accepted), len(v1.accepted)*5/4)
-	require.Less(t, len(v2.accepted)*150, 5*bandwidth/3)
+	e := numbered{}.pullFor(t, bandwidth)
+	require.Greater(t, len(e.accepted), withSmallWindow*5/4)
+	require.Less(t, len(e.accepted)*150, 5*bandwidth/3)
 }
 
-func TestVersion2GivesAUselessPeerNoMore(t *testing.T) {
+func TestWindowGivesAUselessPeerNoMore(t *testing.T) {
 	for name, e := range map[string]numbered{
 		"all refused":  {isRefused: func(int) bool { return true }},
 		"half refused": {isRefused: func(n int) bool { return n%2 == 0 }},
@@ -123,31 +122,29 @@ func TestVersion2GivesAUselessPeerNoMore(t *testing.T) {
 		"mostly known": {isKnown: func(n int) bool { return n%8 != 0 }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			v1, v2 := e.pullFor(t, version1, 0), e.pullFor(t, version2, 0)
-			require.Positive(t, v1.announced)
-			require.InEpsilon(t, v1.announced, v2.announced, 0.05)
+			require.InDelta(t, windowMin, e.pullFor(t, 0).tap.widest, 1)
 		})
 	}
 }
 
-func TestVersion2ShrinksWhenAPeerTurnsUseless(t *testing.T) {
+func TestWindowShrinksWhenAPeerTurnsUseless(t *testing.T) {
 	const useful = 1984 // windows of 64 to 1024
-	e := numbered{isRefused: func(n int) bool { return n > useful }}.pullFor(t, version2, 0)
+	e := numbered{isRefused: func(n int) bool { return n > useful }}.pullFor(t, 0)
 	require.Len(t, e.accepted, useful)
-	require.GreaterOrEqual(t, e.refused, WindowMaxV2)
-	require.LessOrEqual(t, e.refused, WindowMaxV2+5*WindowMax, "then one small window for each pause of 1 s")
+	require.GreaterOrEqual(t, e.refused, WindowMax)
+	require.LessOrEqual(t, e.refused, WindowMax+5*windowMin, "then one small window for each pause of 1 s")
 }
 
-func TestVersion2PausesForAPeerThatWithholdsTransactions(t *testing.T) {
+func TestWindowPausesForAPeerThatWithholdsTransactions(t *testing.T) {
 	const useful = 1984
-	e := numbered{isMissing: func(n int) bool { return n > useful }}.pullFor(t, version2, 0)
-	honest := numbered{}.pullFor(t, version2, 0)
+	e := numbered{isMissing: func(n int) bool { return n > useful }}.pullFor(t, 0)
+	honest := numbered{}.pullFor(t, 0)
 	require.Len(t, e.accepted, useful)
 	require.Less(t, e.announced-useful, honest.announced/2)
 }
 
 func TestWindowRecoversOnASlowerRoute(t *testing.T) {
-	w, now := newWindow(version2), time.Unix(1, 0)
+	w, now := adaptiveWindow{}, time.Unix(1, 0)
 	run := func(roundTrip, length time.Duration) int {
 		for end := now.Add(length); now.Before(end); now = now.Add(roundTrip) {
 			for range w.size() {
@@ -157,43 +154,15 @@ func TestWindowRecoversOnASlowerRoute(t *testing.T) {
 		}
 		return w.size()
 	}
-	require.Equal(t, WindowMaxV2, run(20*time.Millisecond, time.Second))
-	require.Equal(t, WindowMax, run(200*time.Millisecond, fastestPeriod))
-	require.Equal(t, WindowMaxV2, run(200*time.Millisecond, fastestPeriod+5*time.Second))
+	require.Equal(t, WindowMax, run(20*time.Millisecond, time.Second))
+	require.Equal(t, windowMin, run(200*time.Millisecond, fastestPeriod))
+	require.Equal(t, WindowMax, run(200*time.Millisecond, fastestPeriod+5*time.Second))
 }
 
 // A window that has shrunk below the pending IDs has no room to ask for more.
 func TestNoRequestForIDsWhileTheWindowIsOverfull(t *testing.T) {
-	p := pull{window: newWindow(version2), settled: 500, pending: make([]Announced, 500)}
+	p := pull{settled: 500, pending: make([]Announced, 500)}
 	require.False(t, p.short())
-	p.pending = p.pending[:WindowMax/2]
+	p.pending = p.pending[:windowMin/2]
 	require.True(t, p.short())
-}
-
-func TestVersion2Hostile(t *testing.T) {
-	all := samples()
-	for _, m := range all {
-		withVersion2(m)
-	}
-	p2ptest.HostileSuite(t, ProtocolV2(), all...)
-}
-
-func TestVersion2Limits(t *testing.T) {
-	largest := func(n int) map[table.StateID][]table.Message {
-		return map[table.StateID][]table.Message{
-			StateIdle: {
-				&MsgAwaitIDs{Max: uint16(n)}, &MsgRequestIDs{Ack: uint16(n), Max: 1}, &MsgRequestTxs{IDs: make([]chain.Hash, n)},
-			},
-			StateIDsWait: {&MsgReplyIDs{IDs: slices.Repeat([]Announced{{Bytes: TxBytesMax}}, n)}},
-			StateTxs:     {&MsgReplyTxs{Txs: slices.Repeat([][]byte{make([]byte, RequestBytesMax/WindowMaxV2)}, n)}},
-		}
-	}
-	for state, messages := range largest(WindowMaxV2) {
-		for i, m := range messages {
-			p2ptest.Fits(t, ProtocolV2(), m, state)
-			require.NoError(t, p2ptest.Parse(ProtocolV2(), m))
-			require.ErrorContains(t, p2ptest.Parse(Protocol(), m), "64")
-			require.ErrorContains(t, p2ptest.Parse(ProtocolV2(), largest(WindowMaxV2 + 1)[state][i]), "1025")
-		}
-	}
 }
