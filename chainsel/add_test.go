@@ -48,9 +48,10 @@ func TestDuplicates(t *testing.T) {
 		a := run(genesis, 10, "a")
 		add(t, ctx, c, a...)
 		side, far := after(a[7].Header.Tip(), "side"), run(tipOf(a), 2, "far")[1]
-		require.True(t, c.Better(tipOf(a), side.Header.Tip()))
-		require.False(t, c.Better(side.Header.Tip(), tipOf(a)))
-		require.False(t, c.Better(tipOf(a), tipOf(a)), "strictly")
+		best, rival := chain.NewFragment(tipOf(a)), chain.NewFragment(side.Header.Tip())
+		require.True(t, c.BetterChain(best, rival))
+		require.False(t, c.BetterChain(rival, best))
+		require.False(t, c.BetterChain(best, best), "strictly")
 		for _, x := range []struct {
 			b      chain.Block
 			want   Verdict

@@ -108,13 +108,6 @@ func (c *Chain[S]) Invalid(tx *stm.Tx, hash chain.Hash) error { return c.db.Inva
 // Stats returns the counters, which start from zero at Open.
 func (c *Chain[S]) Stats(tx *stm.Tx) Stats { return c.db.Stats(tx) }
 
-// Better reports whether a chain that ends in a is strictly better than one that ends in b, according
-// to Config.Order.
-//
-// Deprecated: Use [Chain.BetterChain]. A tip has no header, so Better follows Config.CompareHeaders
-// only when a blockfetch.Client calls it.
-func (c *Chain[S]) Better(a, b chain.Tip) bool { return c.db.betterTip(a, b) }
-
 // Switches returns the most recent changes of the selection that rolled blocks back, oldest first and
 // at most Config.LogMax of them. Event.Why gives the reason why the new chain was better. The caller
 // must not modify the slice.

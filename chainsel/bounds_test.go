@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/internal/tipheaders"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -217,9 +216,6 @@ func TestEqualChainIsNotBetter(t *testing.T) {
 		for i, a := range []chain.Fragment{empty, short, long} {
 			for j, b := range []chain.Fragment{empty, short, long} {
 				require.Equal(t, i > j, c.BetterChain(a, b), "%d against %d blocks", i, j)
-				if i > 0 && j > 0 {
-					require.Equal(t, i > j, tipheaders.Lend(blocks[i-1].Header, blocks[j-1].Header, c.Better))
-				}
 			}
 		}
 	})

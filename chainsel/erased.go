@@ -20,7 +20,6 @@ type erasedChain interface {
 	Has(tx *stm.Tx, hash chain.Hash) bool
 	Invalid(tx *stm.Tx, hash chain.Hash) error
 	Stats(tx *stm.Tx) Stats
-	betterTip(a, b chain.Tip) bool
 	BetterChain(a, b chain.Fragment) bool
 	CheckHeader(h *chain.Header) error
 	K() int

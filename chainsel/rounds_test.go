@@ -10,7 +10,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
-	"github.com/synodkit/synod/internal/tipheaders"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -248,7 +247,6 @@ func TestOrderDecidesUnlessCompareHeadersIsSet(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, s.c.BetterChain(empty, one))
 	require.False(t, s.c.BetterChain(one, empty))
-	require.True(t, tipheaders.Lend(b.Header, after(b.Header.Tip(), "b").Header, s.c.betterTip))
 
 	cfg.CompareHeaders = byLength
 	cfg.CheckHeader = func(*chain.Header) error { return errBad }

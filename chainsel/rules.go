@@ -2,7 +2,6 @@ package chainsel
 
 import (
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/internal/tipheaders"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -40,12 +39,4 @@ func (c *database[S]) BetterChain(a, b chain.Fragment) bool {
 		return a.Tip().BlockNo > b.Tip().BlockNo
 	}
 	return c.cfg.CompareHeaders(a.At(a.Len()-1), b.At(b.Len()-1)) > 0
-}
-
-// betterTip is Chain.Better.
-func (c *database[S]) betterTip(a, b chain.Tip) bool {
-	if headerA, headerB, ok := tipheaders.Find(a, b); ok && c.cfg.CompareHeaders != nil {
-		return c.cfg.CompareHeaders(headerA, headerB) > 0
-	}
-	return c.Better(a, b)
 }

@@ -30,7 +30,7 @@ func weighted(t *testing.T, weights ...byte) *chain.Fragment {
 	return &f
 }
 
-func TestBetterOfAChainFollowsItsCompareHeaders(t *testing.T) {
+func TestBetterChainOfAChainFollowsItsCompareHeaders(t *testing.T) {
 	heavy := weighted(t, 100)
 	light := weighted(t, 1, 2, 3)
 	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
@@ -39,12 +39,9 @@ func TestBetterOfAChainFollowsItsCompareHeaders(t *testing.T) {
 			CompareHeaders: func(a, b *chain.Header) int { return bytes.Compare(a.Proof(), b.Proof()) },
 		})
 		require.NoError(t, err)
-		//lint:ignore SA1019 released programs are wired like this
-		better := c.Better
-		d := decision{c: &Client{cfg: Config{Better: better}}}
+		d := decision{c: &Client{cfg: Config{BetterChain: c.BetterChain}}}
 		require.True(t, d.better(heavy, light))
 		require.False(t, d.better(light, heavy))
-		require.True(t, better(light.Tip(), heavy.Tip()), "other callers get the answer of Order")
 		return nil
 	}))
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/tipheaders"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -161,13 +160,10 @@ func (d *decision) better(a, b *chain.Fragment) bool {
 	if better := d.c.cfg.BetterChain; better != nil {
 		return better(*a, *b)
 	}
-	if a.Len() == 0 || b.Len() == 0 {
-		return d.c.cfg.Better(a.Tip(), b.Tip())
-	}
-	if compare := d.c.cfg.CompareHeaders; compare != nil {
+	if compare := d.c.cfg.CompareHeaders; compare != nil && a.Len() > 0 && b.Len() > 0 {
 		return compare(a.At(a.Len()-1), b.At(b.Len()-1)) > 0
 	}
-	return tipheaders.Lend(a.At(a.Len()-1), b.At(b.Len()-1), d.c.cfg.Better)
+	return d.c.cfg.Better(a.Tip(), b.Tip())
 }
 
 // best is the best chain that has not been looked at.

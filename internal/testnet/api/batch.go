@@ -49,7 +49,7 @@ type BatchSubmitter interface {
 	SubmitBatch(ctx context.Context, raws [][]byte) []error
 }
 
-func (h *handler) batchRoute(node BatchSubmitter) Route {
+func (h *handler) batchRoute() Route {
 	route := JSON("POST /txs", "Submit signed transactions in order", func(r *http.Request) (out BatchResults, _ error) {
 		txs, err := readBatch(r)
 		if err != nil {
@@ -75,7 +75,7 @@ func (h *handler) batchRoute(node BatchSubmitter) Route {
 			}
 			raws, results = append(raws, raw), append(results, result)
 		}
-		for i, err := range node.SubmitBatch(r.Context(), raws) {
+		for i, err := range h.node.SubmitBatch(r.Context(), raws) {
 			result := results[i]
 			if err != nil {
 				result.Status, result.Error = statusOf(err)

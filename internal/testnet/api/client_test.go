@@ -45,10 +45,9 @@ func TestClient(t *testing.T) {
 func TestOnlyANodeCanCallATransactionUnknown(t *testing.T) {
 	var id chain.Hash
 	for body, fromNode := range map[string]bool{
-		`{"error": "` + id.String() + ` is unknown here"}`: true, // as v0.1.0 answers
-		`{"stage": "unknown"}`:                             true,
-		`{"error": "Not Found"}`:                           false,
-		"404 page not found":                               false,
+		`{"stage": "unknown"}`:   true,
+		`{"error": "Not Found"}`: false,
+		"404 page not found":     false,
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, http.StatusNotFound) }))
 		t.Cleanup(server.Close)

@@ -35,7 +35,7 @@ type Member struct {
 	Votes  []string `json:"votes"` // in this round
 }
 
-// Seats is the body of /validators. Nodes of older releases send only the current set.
+// Seats is the body of /validators.
 type Seats struct {
 	Current
 	Upcoming []Validator `json:"upcoming,omitempty"` // the set once all changes so far are in effect

@@ -81,6 +81,22 @@ func (f *fake) Account(_ context.Context, a string) (Account, error) {
 	return Account{Address: a, Balance: 7, Next: 2}, nil
 }
 
+func (f *fake) AccountAt(ctx context.Context, a string, height chain.BlockNo) (Account, error) {
+	account, err := f.Account(ctx, a)
+	account.Balance = uint64(height)
+	return account, err
+}
+
+func (*fake) Simulate(context.Context, []byte) (Simulation, error) { return Simulation{}, nil }
+
+func (*fake) TxsWithPrefix(context.Context, string, int) ([]chain.Hash, error) { return nil, nil }
+
+func (*fake) HasReceipts() bool { return false }
+
+func (*fake) Result(context.Context, Tx) (*Result, error) { return nil, nil }
+
+func (*fake) Era() (uint64, error) { return 0, nil }
+
 func handlerOf(f *fake) http.Handler {
 	return NewHandler(f, Extra{
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "synod_height 4\n") }),

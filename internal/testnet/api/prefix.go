@@ -17,24 +17,16 @@ func HashPrefix(text string) (digits string, ok bool) {
 	return digits, len(digits) >= PrefixMin && len(digits) <= 2*len(chain.Hash{}) && strings.Trim(digits, "0123456789abcdef") == ""
 }
 
-// PrefixFinder is a Node that finds transactions by the beginning of their hash.
-type PrefixFinder interface {
-	TxsWithPrefix(ctx context.Context, digits string, limit int) ([]chain.Hash, error)
-}
-
 // txHash returns the transaction that a hash or an unambiguous prefix names.
 func (h *handler) txHash(ctx context.Context, text string) (id chain.Hash, _ error) {
 	digits, isPrefix := HashPrefix(text)
-	finder, finds := h.node.(PrefixFinder)
 	switch err := id.UnmarshalText([]byte(digits)); {
 	case err == nil:
 		return id, nil
-	case !finds:
-		return id, &InvalidError{err}
 	case !isPrefix:
 		return id, &InvalidError{fmt.Errorf("%.80q: want a hash, or at least its first %d digits", text, PrefixMin)}
 	}
-	switch found, err := finder.TxsWithPrefix(ctx, digits, 2); {
+	switch found, err := h.node.TxsWithPrefix(ctx, digits, 2); {
 	case err != nil:
 		return id, err
 	case len(found) == 0:

@@ -76,7 +76,7 @@ func (r Result) String() string {
 // ErrReceiptPruned says that the block of an included transaction is gone.
 var ErrReceiptPruned = errors.New("its receipt is pruned: ask a node that keeps more blocks")
 
-// ResultReader is a Node whose ledger may record receipts.
+// ResultReader reads receipts, if the ledger records them.
 type ResultReader interface {
 	HasReceipts() bool
 	// Result returns the receipt of an included transaction, or nil if its block is pruned.
@@ -101,12 +101,11 @@ func (h *handler) findTx(ctx context.Context, id chain.Hash) (Tx, error) {
 
 // addReceipt completes the status of an included transaction, or marks its receipt as missing.
 func (h *handler) addReceipt(ctx context.Context, t *Tx) error {
-	reader, ok := h.node.(ResultReader)
-	if !ok || t.Block == nil || !reader.HasReceipts() {
+	if t.Block == nil || !h.node.HasReceipts() {
 		return nil
 	}
 	err := h.receipts.With(ctx, 1, func(ctx context.Context) error {
-		receipt, err := reader.Result(ctx, *t)
+		receipt, err := h.node.Result(ctx, *t)
 		if err == nil {
 			t.Receipt = receipt
 		}

@@ -14,18 +14,12 @@ type Simulation struct {
 	Space   int    `json:"space"`
 }
 
-// Simulator is a Node that can run a transaction without effect.
-type Simulator interface {
-	// Simulate returns an *InvalidError for a transaction that no block would take.
-	Simulate(ctx context.Context, raw []byte) (Simulation, error)
-}
-
-func (h *handler) simulateRoute(node Simulator) Route {
+func (h *handler) simulateRoute() Route {
 	return Route{
 		Pattern: "POST /simulate", Summary: "Run a transaction without effect; its signature and nonce are not checked",
 		Request: reflect.TypeFor[Signed](), Body: reflect.TypeFor[Simulation](),
 		Handler: h.receiving(func(w http.ResponseWriter, r *http.Request, raw []byte) {
-			result, err := node.Simulate(r.Context(), raw)
+			result, err := h.node.Simulate(r.Context(), raw)
 			reply(w, http.StatusOK, result, err)
 		}),
 	}

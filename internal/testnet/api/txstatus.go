@@ -47,16 +47,13 @@ func (h *handler) history(ctx context.Context, id chain.Hash, refusal error) (t 
 	return t, t.SearchedFrom > 0
 }
 
-// unknownHere follows the hash of a transaction that was not found. Clients tell that from a proxy's 404 by it.
-const unknownHere = " is unknown here"
-
 // replyUnknown says why a transaction was not found.
 func replyUnknown(w http.ResponseWriter, id chain.Hash, t Tx) {
 	if t.Reason != "" { // the search itself failed
 		refuse(w, http.StatusServiceUnavailable, errors.New(t.Reason))
 		return
 	}
-	text := id.String() + unknownHere
+	text := id.String() + " is unknown here"
 	if t.SearchedFrom > 0 {
 		text += fmt.Sprintf(", or older than the retained history: blocks below %d are pruned or not indexed", t.SearchedFrom)
 	}

@@ -56,7 +56,7 @@ func (n *Node) Ledger(ctx context.Context) (Ledger, error) {
 	return Ledger{l, schema}, nil
 }
 
-// TxsWithPrefix implements api.PrefixFinder.
+// TxsWithPrefix implements api.Node.
 func (n *Node) TxsWithPrefix(ctx context.Context, digits string, limit int) (found []chain.Hash, err error) {
 	err = n.pastLookups.With(ctx, 1, func(ctx context.Context) error {
 		found, err = n.Core.TxsWithPrefix(ctx, digits, limit)

@@ -28,7 +28,7 @@ func (n *Node) Status(tx *stm.Tx) api.Status {
 	return v
 }
 
-// Era implements api.EraReader.
+// Era implements api.Node.
 func (n *Node) Era() (uint64, error) {
 	latest, err := origin.Load(n.cfg.Store)
 	return latest.Era, err

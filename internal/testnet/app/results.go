@@ -97,7 +97,7 @@ func shownEvents(events []spec.Event) (shown []api.ResultEvent) {
 	return shown
 }
 
-// Simulate implements api.Simulator.
+// Simulate implements api.Node.
 func (n *Node) Simulate(ctx context.Context, raw []byte) (out api.Simulation, _ error) {
 	err := n.pastLookups.With(ctx, 1, func(ctx context.Context) error {
 		s, height, err := n.stateAt(ctx, 0)

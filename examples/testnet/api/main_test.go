@@ -1,9 +1,0 @@
-package api_test
-
-import (
-	"testing"
-
-	"github.com/synodkit/synod/registry/registrytest"
-)
-
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
