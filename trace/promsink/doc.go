@@ -28,7 +28,6 @@
 // `help:"..."` is the metric's help. What ends in _total is a counter.
 //
 // A duration's name has its unit once, before any _total: busy_total becomes busy_seconds_total.
-// Where an earlier release made another name, such as busy_total_seconds, that one is exported too.
 //
 // # Concurrency
 //

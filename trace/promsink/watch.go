@@ -28,7 +28,10 @@ func Poll[S any](r prometheus.Registerer, read func() (S, error)) {
 	if t.Kind() != reflect.Struct {
 		panic("promsink: figures are the fields of a struct, and " + t.String() + " is none")
 	}
-	for _, f := range figureFields(fieldsOf(t, nil)) {
+	for _, f := range fieldsOf(t, nil) {
+		if f.isDuration() {
+			f.name = inSeconds(f.name)
+		}
 		if m, ok := newFigure(f); ok {
 			if slices.ContainsFunc(w.figures, func(o figure) bool { return o.name == m.name }) { // each scrape would fail
 				panic("promsink: two fields of " + t.String() + " are named " + m.name + ": tag one with `metric:\"name\"`")
