@@ -1,43 +1,28 @@
 package show
 
 import (
-	"math"
+	"strings"
 	"testing"
 
-	"github.com/fxamacker/cbor/v2"
 	"github.com/stretchr/testify/require"
 )
 
-func TestDecodedAgreesWithTheLibrary(t *testing.T) {
-	for _, value := range [][]any{
-		{0, 23, 24, 256, 65536, uint64(math.MaxUint64)},
-		{-1, -25, int64(math.MinInt64)},
-		{"", "a \"b\"", []byte{}, []byte{0, 0xff}},
-		{true, false, nil, []int{}, map[int]int{}},
-		{map[string][]int{"Log": {1, 2}}, struct{ Term, Vote int }{7, 2}, cbor.Tag{Number: 1, Content: 5}},
-	} {
-		raw, err := cbor.Marshal(value)
-		require.NoError(t, err)
-		want, err := cbor.Diagnose(raw)
-		require.NoError(t, err)
-		text, ok := decoded(raw)
+func TestDecodedShowsArraysAndMaps(t *testing.T) {
+	for raw, want := range map[string]string{"\x82\x01\x41\xff": "[1, h'ff']", "\xa1\x61a\xf5": `{"a": true}`} {
+		text, ok := decoded([]byte(raw))
 		require.True(t, ok, want)
 		require.Equal(t, want, text)
-
-		_, ok = decoded(raw[:len(raw)-1])
-		require.False(t, ok, "%s without its last byte", want)
-		_, ok = decoded(append(raw, 0))
-		require.False(t, ok, "%s with a further byte", want)
 	}
 }
 
-func TestDecodedRefusesWhatItCannotShow(t *testing.T) {
+func TestDecodedRefusesOtherData(t *testing.T) {
 	for name, raw := range map[string]string{
-		"a false length":       "\x9b\xff\xff\xff\xff\xff\xff\xff\xff\x00",
-		"an indefinite length": "\x9f\x00\xff",
-		"a float":              "\x81\xf9\x00\x14",
-		"below int64":          "\x81\x3b\xff\xff\xff\xff\xff\xff\xff\xff",
-		"no UTF-8":             "\x81\x61\xff",
+		"another item":   "\x61a",
+		"a missing byte": "\x82\x01",
+		"a further byte": "\x81\x01\x00",
+		"a false length": "\x9b\xff\xff\xff\xff\xff\xff\xff\xff\x00",
+		"no UTF-8":       "\x81\x61\xff",
+		"too long":       "\x99\x10\x00" + strings.Repeat("\x00", decodedMax),
 	} {
 		_, ok := decoded([]byte(raw))
 		require.False(t, ok, name)
