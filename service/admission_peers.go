@@ -56,8 +56,7 @@ func (a *admission) panel(tx *stm.Tx, batch session.Batch) panel {
 	for _, m := range members {
 		last, probed := a.view.probes.Get(tx)[m.ID]
 		if probed && last.err == nil {
-			knowsDecode := last.supported.sparse() // a release of format 1 has no wire.Decode
-			if knowsDecode && !a.alike(last.announcement) {
+			if !a.alike(last.announcement) {
 				p.differing = append(p.differing, m.ID)
 			}
 			continue

@@ -79,7 +79,7 @@ func (s *server) readIfFit(ctx context.Context, read reader) (encode func() []by
 // watchBundle answers a wire.Watch. A query that fails has stopped waiting too: its caller gets the error
 // when it asks.
 func (s *server) watchBundle(ctx context.Context, request wire.Request) ([]byte, error) {
-	if request.Forwarded { // by a follower of an earlier release, which is not their caller
+	if request.Forwarded { // the follower is not their caller, so they would run with its rights
 		return nil, fmt.Errorf("%w: watches are not forwarded", ErrInvalid)
 	}
 	queries, err := wire.DecodeWatched(request.Body)

@@ -59,7 +59,7 @@ func (b *watchBundler) attempt(ctx context.Context, request wire.Request) (wire.
 	if errors.Is(err, ErrUnavailable) {
 		return wire.Response{}, err
 	}
-	// A member of an earlier release refuses bundles. The watch then waits for a stream of its own.
+	// If the member has refused the bundle, the watch waits for a stream of its own, and gets its own error there.
 	request.Forwarded = err == nil
 	return b.endpoint.attempt(ctx, request)
 }

@@ -12,7 +12,7 @@ func main() { testnet.Main(program()) }
 
 // program returns examples/stake with the recommended defaults.
 func program() spec.Ledger[kvledger.State, kvledger.Tx] {
-	l := stake.AppV1().SpecFrom(0) // released nodes and wallets know only version 0
+	l := stake.AppV1().SpecFrom(0) // a wallet that uses stake.App knows only version 0
 	l.Name = "synod"
 	l.Network = "synod-stake"
 	l.Starter = starter()

@@ -3,7 +3,7 @@
 // public form. It uses only the standard library, so that a project's tests need no further module.
 //
 // A later release may accept more code, but never less, since a new finding would fail the tests of
-// released projects. So a construct that may differ is reported unless it has a form that is known to be
+// running versions. So a construct that may differ is reported unless it has a form that is known to be
 // harmless. docs/adr/0108-checking-a-ledgers-source.md gives the reasons.
 //
 // # Concurrency

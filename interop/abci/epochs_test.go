@@ -9,6 +9,7 @@ import (
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/p2p"
@@ -51,22 +52,19 @@ func TestValidatorHistoryAsDifferences(t *testing.T) {
 	require.Less(t, w.Batch.SizeBytes(), 300*len(history))
 	require.NoError(t, w.Flush(ctx, store.Visible))
 
-	sent := map[p2p.PeerID]int{}
-	ask := func(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
-		if q.Kind == askEpochChanges && peer == "released" {
-			return nil, errors.New("unknown request")
-		}
+	var sent int
+	requireFetchesEpochs(t, emptySyncer(func(ctx context.Context, _ p2p.PeerID, q syncRequest) ([]byte, error) {
 		raw, err := n.syncServer.answerSync(ctx, q)
-		if q.Kind == askEpochChanges && peer == "liar" {
-			raw[len(raw)-1]++
-		}
-		sent[peer] += len(raw)
+		sent += len(raw)
 		return raw, err
-	}
-	for _, peer := range []p2p.PeerID{"current", "released", "liar"} {
-		requireFetchesEpochs(t, emptySyncer(ask), peer, history)
-	}
-	require.Less(t, 10*sent["current"], sent["released"])
+	}), "peer", history)
+	require.Less(t, 10*sent, len(blocks.Encode(history)))
+
+	raw, err := n.syncServer.answerSync(ctx, syncRequest{Kind: askEpochs, Number: released})
+	require.NoError(t, err)
+	var whole []blocks.Epoch
+	require.NoError(t, chain.Unmarshal(raw, &whole))
+	require.Equal(t, blocks.Digest(history[released]), blocks.Digest(whole[0]), "v0.8.0 still gets whole sets")
 }
 
 func emptySyncer(ask syncAsker) *syncer {

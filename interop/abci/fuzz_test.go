@@ -87,7 +87,7 @@ func checkAsAnswers(t *testing.T, n *Node, at blocks.State, raw []byte) {
 	offered := func(at blocks.State) *candidate {
 		return &candidate{snapshot: snapshot{State: at}, sources: []source{{peer: "node0"}}}
 	}
-	if page, err := s.fetchEpochPage(ctx, offered(at), 0, at.CurrentEpoch(), map[p2p.PeerID]bool{}); err == nil {
+	if page, err := s.fetchEpochPage(ctx, offered(at), 0, at.CurrentEpoch()); err == nil {
 		require.Equal(t, blocks.Digest([]blocks.Epoch{first}), blocks.Digest(page))
 	}
 	if s.verifyState(at, raw) == nil {

@@ -103,7 +103,7 @@ func (m *monitor) prunedByPeers(ctx context.Context, decision uint64) (oldest ui
 	oldest = math.MaxUint64
 	for _, raw := range askAll(ctx, m.links.askPeer, peers, syncRequest{Kind: askRetained}, retainedTimeout) {
 		var r retained
-		if chain.Unmarshal(raw, &r) == nil && r.Last >= decision { // an older release does not answer
+		if chain.Unmarshal(raw, &r) == nil && r.Last >= decision {
 			oldest, pruned = min(oldest, r.First), true
 		}
 	}

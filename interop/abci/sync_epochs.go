@@ -8,7 +8,6 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
-	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/store"
 )
 
@@ -20,11 +19,10 @@ const fetchedEpochKey = "abci/fetched-epoch"
 // snapshot meanwhile, and the next attempt then needs only the newer sets.
 func (s *syncer) fetchEpochs(ctx context.Context, c *candidate) error {
 	w := s.blocks.Writer()
-	wholeOnly := map[p2p.PeerID]bool{}
 	number := c.State.Epoch
 	later := c.State.CurrentEpoch()
 	for number > 0 && !s.hasEpochsUpTo(number, later) {
-		page, err := s.fetchEpochPage(ctx, c, number-1, later, wholeOnly)
+		page, err := s.fetchEpochPage(ctx, c, number-1, later)
 		if err != nil {
 			return err
 		}
@@ -51,50 +49,31 @@ func (s *syncer) hasEpochsUpTo(number uint64, e blocks.Epoch) bool {
 	return err == nil && blocks.Digest(stored[0]) == blocks.Digest(e)
 }
 
-// fetchEpochPage returns at least one verified epoch from a number downwards, given the one after. It
-// notes in wholeOnly the peers that send no differences.
-func (s *syncer) fetchEpochPage(ctx context.Context, c *candidate, number uint64, later blocks.Epoch, wholeOnly map[p2p.PeerID]bool) (page []blocks.Epoch, _ error) {
-	for s.rank(c); len(c.sources) > 0 && !wholeOnly[c.sources[0].peer]; s.rank(c) {
-		page = s.fetchEpochChanges(ctx, c.sources[0].peer, number, later)
-		if len(page) > 0 {
-			return page, nil
-		}
-		wholeOnly[c.sources[0].peer] = true
-	}
-	_, err := s.fetch(ctx, c, "validator history", syncRequest{Kind: askEpochs, Number: number}, func(raw []byte) error {
-		if chain.Unmarshal(raw, &page) != nil || len(page) == 0 {
-			return fmt.Errorf("no validator sets in %d bytes", len(raw))
-		}
-		want := later.Previous
-		for _, e := range page {
-			if got := blocks.Digest(e); got != want {
-				return fmt.Errorf("forged set with hash %v, want %v", got, want)
-			}
-			want = e.Previous
-		}
-		return nil
+// fetchEpochPage returns at least one verified epoch from a number downwards, given the one after.
+func (s *syncer) fetchEpochPage(ctx context.Context, c *candidate, number uint64, later blocks.Epoch) (page []blocks.Epoch, _ error) {
+	_, err := s.fetch(ctx, c, "validator history", syncRequest{Kind: askEpochChanges, Number: number}, func(raw []byte) (err error) {
+		page, err = verifyEpochChanges(raw, later)
+		return err
 	})
 	return page, err
 }
 
-// fetchEpochChanges returns verified epochs from a number downwards, given the one after. It returns
-// none if the peer fails or lies.
-func (s *syncer) fetchEpochChanges(ctx context.Context, peer p2p.PeerID, number uint64, later blocks.Epoch) (page []blocks.Epoch) {
-	raw, err := s.askSource(ctx, peer, syncRequest{Kind: askEpochChanges, Number: number})
+// verifyEpochChanges returns the epochs in an answer to askEpochChanges, given the one after them.
+func verifyEpochChanges(raw []byte, later blocks.Epoch) (page []blocks.Epoch, _ error) {
 	var changes []blocks.EpochChange
-	if err != nil || chain.Unmarshal(raw, &changes) != nil {
-		return nil
+	if chain.Unmarshal(raw, &changes) != nil || len(changes) == 0 {
+		return nil, fmt.Errorf("no validator sets in %d bytes", len(raw))
 	}
 	for _, c := range changes {
 		if len(c.Updates) > 2*consensus.MembersMax {
-			return nil
+			return nil, fmt.Errorf("a set has %d updates, limit is %d", len(c.Updates), 2*consensus.MembersMax)
 		}
 		e := c.ApplyTo(later.Validators)
-		if blocks.Digest(e) != later.Previous {
-			return nil
+		if got := blocks.Digest(e); got != later.Previous {
+			return nil, fmt.Errorf("forged set with hash %v, want %v", got, later.Previous)
 		}
 		page = append(page, e)
 		later = e
 	}
-	return page
+	return page, nil
 }

@@ -130,7 +130,7 @@ func (s *syncer) fetchDecision(ctx context.Context, c *candidate) ([]byte, error
 	deciding := c.State.CurrentEpoch()
 	if number > 0 && c.State.EpochFirst > c.State.Decision {
 		number--
-		page, err := s.fetchEpochPage(ctx, c, number, deciding, map[p2p.PeerID]bool{})
+		page, err := s.fetchEpochPage(ctx, c, number, deciding)
 		if err != nil {
 			return nil, err
 		}

@@ -28,7 +28,7 @@ const (
 	syncBytesMax  = 16<<20 - 1 // CometBFT allows chunks of 16 MB
 	epochPageSize = 1 << 14    // validators in one answer
 
-	// An answer with a block comes in pages. The blocks of earlier releases fill none.
+	// An answer with a block comes in pages.
 	blockPageBytes = syncBytesMax - 16
 	blockPagesMax  = 2
 
@@ -39,12 +39,12 @@ const (
 const (
 	askOffers   = iota
 	askDecision // Number is the decision's
-	askEpochs   // from Number downwards
+	askEpochs   // from Number downwards; v0.8.0 asks this after a failure of askEpochChanges
 	askChunk    // Number is the snapshot's height
 	askChunkHash
 	askStateProof // Number is the snapshot's height
 	askRetained
-	askEpochChanges // askEpochs, as differences; earlier releases end the session
+	askEpochChanges // askEpochs, as differences
 	askDates        // from decision Number downwards
 )
 

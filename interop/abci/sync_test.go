@@ -81,7 +81,7 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 	for _, n := range nodes {
 		n.reach(changed + 6)
 	}
-	for cause, forged := range map[string]uint8{"chunk 0": askChunk, "proof": askDecision, "validator history": askEpochs} {
+	for cause, forged := range map[string]uint8{"chunk 0": askChunk, "proof": askDecision, "validator history": askEpochChanges} {
 		alone, app := newCluster(t, c.base.Protocol, 0), &journal{}
 		var reports error
 		alone.base.Genesis, alone.base.Timeout, alone.base.Report = c.base.Genesis, patience, func(err error) { reports = errors.Join(reports, err) }
@@ -94,9 +94,6 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 				peer = "node1"
 			}
 			raw, err := nodes[peer].syncServer.answerSync(ctx, q)
-			if q.Kind == askEpochChanges { // both forms are forged alike
-				q.Kind = askEpochs
-			}
 			raw = bytes.Clone(raw)
 			if err == nil && q.Kind == forged && peer != "node2" {
 				raw[len(raw)-1]++

@@ -86,7 +86,6 @@ type voteSender struct {
 	sent   map[sign.PublicKey]blocks.Vote // announcements
 
 	deferred map[sign.PublicKey]deferredVote
-	noOffers bool // the peer does not know them
 }
 
 func (vt *voting) newVoteSender(peer p2p.PeerID, relays bool) *voteSender {
@@ -161,7 +160,7 @@ func (s *voteSender) sendBatch(ctx context.Context, asker request.Asker[[]blocks
 	for _, v := range batch {
 		size += len(v.Extension) + voteOverhead
 	}
-	if s.relays && !s.noOffers && len(all) > offersAbove {
+	if s.relays && len(all) > offersAbove {
 		if batch, err = s.offer(ctx, asker, batch); err != nil {
 			return err
 		}

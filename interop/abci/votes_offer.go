@@ -18,7 +18,7 @@ import (
 
 // A relay first offers votes by their short IDs, and the receiver asks two relays for each. An offer is
 // a single vote without a key, whose extension lists the IDs. It gets one answer, and one more for each
-// ID. Earlier releases give only the first, and are then sent every vote.
+// ID.
 const (
 	offersAbove   = 8 // validators; with fewer, the copies cost less than the round trip
 	shortIDBytes  = 8
@@ -88,8 +88,7 @@ func (s *voteSender) offer(ctx context.Context, asker request.Asker[[]blocks.Vot
 		return nil, err
 	}
 	if len(answers) != 1+len(batch) {
-		s.noOffers = true
-		return batch, nil
+		return nil, fmt.Errorf("abci: %d answers to an offer of %d votes, want %d", len(answers), len(batch), 1+len(batch))
 	}
 	for i, v := range batch {
 		answer := answers[1+i]

@@ -64,9 +64,6 @@ func TestTwoRelaysAreAskedForAVoteAndCannotWithholdIt(t *testing.T) {
 	require.Len(t, n.voting.votes.Load(ctx), signers)
 	require.Equal(t, voteKnown, answer("late"))
 
-	released, err := n.voting.receiveVotes(ctx, "relay", []blocks.Vote{{Extension: ids}})
-	require.NoError(t, err)
-	require.Equal(t, []byte{voteKnown}, released, "an earlier release takes an offer for an old vote")
 	require.ErrorContains(t, errorOf(n.voting.answerVotes(ctx, "odd", []blocks.Vote{{Extension: ids[1:]}})), "an offer of")
 }
 

@@ -20,7 +20,7 @@ func (p *program) newSettings() *cobra.Command {
 		return withNode(base, func(n *api.Client) error {
 			settings, err := api.Get[api.Settings](cmd.Context(), n, "/settings")
 			if refusal, ok := errors.AsType[*api.StatusError](err); ok && refusal.Status == http.StatusNotFound {
-				return fmt.Errorf("%s shows no settings: it is a public port, or its node runs v0.4.0 or older", n.URL())
+				return fmt.Errorf("%s shows no settings: it is a public port", n.URL())
 			}
 			if err != nil {
 				return err

@@ -47,7 +47,7 @@ func newValueFormat(ctx context.Context, a *app.App, n *api.Client, dir string) 
 	return f
 }
 
-// detail returns the body of a route, or else the zero value: older nodes and public ports lack some routes.
+// detail returns the body of a route, or else the zero value: public ports lack some routes.
 func detail[T any](ctx context.Context, n *api.Client, path string) (none T) {
 	ctx, cancel := withTimeout(ctx, detailTimeout, context.DeadlineExceeded)
 	defer cancel()

@@ -133,7 +133,7 @@ func (t txStep) run(ctx context.Context, n Network) error {
 		return nil
 	}
 	failure := fmt.Errorf("%s is in a block, but %v", t.action.Name, receipt)
-	if ledger.Schema == nil || ledger.Rules == 0 { // the scenarios of v0.3.0 go on
+	if ledger.Schema == nil || ledger.Rules == 0 { // the manual says that such a scenario goes on
 		return n.Done(ctx, "tx", failure.Error())
 	}
 	return failure

@@ -95,7 +95,7 @@ func (c *collector) hashAt(ctx context.Context, s *source, height uint64) chain.
 		return hash
 	}
 	if !s.last.Silent {
-		if found, _ := headers(ctx, s.client, height, 1); len(found) > 0 && found[0].Height == height {
+		if found, _ := s.client.Headers(ctx, height, 1); len(found) > 0 && found[0].Height == height {
 			return found[0].Hash
 		}
 	}

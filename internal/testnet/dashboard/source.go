@@ -73,13 +73,7 @@ func (s *source) pollHealth(ctx context.Context) (err error) {
 	}
 	c, last := s.client, &s.last
 	// During state sync a node answers only the first of these.
-	if err := cmp.Or(optional(refresh(ctx, c, "/conditions", &last.Conditions)), refresh(ctx, c, "/status", &last.Status)); err != nil {
-		return err
-	}
-	if len(last.Conditions) == 0 && last.Status.Stall != "" { // an older release has no conditions
-		last.Conditions = []health.Condition{{Kind: health.NoQuorum, Cause: last.Status.Stall}}
-	}
-	return nil
+	return cmp.Or(optional(refresh(ctx, c, "/conditions", &last.Conditions)), refresh(ctx, c, "/status", &last.Status))
 }
 
 // pollDetails asks for all else. The node has answered, so what fails here keeps its last value.
@@ -88,7 +82,7 @@ func (s *source) pollDetails(ctx context.Context, known map[chain.Hash]api.Heade
 	defer cancel()
 	c, last := s.client, &s.last
 	if _, ok := known[last.Status.Tip]; !ok {
-		s.headers, _ = headers(ctx, c, max(last.Status.Height, treeDepth)-treeDepth+1, treeDepth)
+		s.headers, _ = c.Headers(ctx, max(last.Status.Height, treeDepth)-treeDepth+1, treeDepth)
 	}
 	_ = refresh(ctx, c, "/consensus", &last.Consensus)
 	_ = refresh(ctx, c, "/throughput", &last.Totals)
@@ -108,19 +102,6 @@ func (s *source) pollDetails(ctx context.Context, known map[chain.Hash]api.Heade
 	}
 }
 
-// headers also works with the first release, which lists only whole blocks.
-func headers(ctx context.Context, c *api.Client, from uint64, limit int) ([]api.Header, error) {
-	found, err := c.Headers(ctx, from, limit)
-	if !hasStatus(err, http.StatusNotFound) {
-		return found, err
-	}
-	blocks, err := c.Chain(ctx, from, limit)
-	for _, b := range blocks {
-		found = append(found, api.Header{Height: b.Height, Slot: b.Slot, Hash: b.Hash, Prev: b.Prev})
-	}
-	return found, err
-}
-
 // refresh leaves into as it is after an error.
 func refresh[T any](ctx context.Context, c *api.Client, path string, into *T) error {
 	fresh, err := api.Get[T](ctx, c, path)
@@ -130,7 +111,7 @@ func refresh[T any](ctx context.Context, c *api.Client, path string, into *T) er
 	return err
 }
 
-// optional drops the error of a route that the node's release lacks.
+// optional drops the error of a route that a public port lacks.
 func optional(err error) error {
 	if hasStatus(err, http.StatusNotFound) {
 		return nil

@@ -17,7 +17,7 @@ const pollsPerHistoryCheck = 8
 
 // Follower reads final blocks for an indexer. Unlike a payment, which goes on after a restore, it fails
 // once a restore or a relaunch has replaced its last block, even if the new chain is still lower.
-// A next block that does not link ends it at once, because released programs expect that without a wait.
+// A next block that does not link ends it at once, because final blocks of one chain always link.
 type Follower struct {
 	cursor      Cursor
 	retryFor    time.Duration

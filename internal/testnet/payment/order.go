@@ -58,7 +58,7 @@ func ReadTarget(ctx context.Context, node *api.Client, wanted chain.Hash) (Targe
 		err = permanent{err}
 	case err != nil:
 	case t.Version == nil:
-		err = permanent{errors.New("client: the node serves no schema: want a kvledger chain on Synod v0.4.0 or later")}
+		err = permanent{errors.New("client: the node serves no schema: want a kvledger chain")}
 	case cmp.Or(wanted, t.Genesis) != t.Genesis:
 		err = permanent{fmt.Errorf("client: the node has genesis %v, want %v", t.Genesis, wanted)}
 	}

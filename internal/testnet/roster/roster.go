@@ -68,7 +68,7 @@ func Read(ctx context.Context, c *api.Client) (Roster, error) {
 	case err != nil && !isNotFound(err):
 		r.note("The node has not said who takes part: %v.", err)
 	case len(consensus.Participation) == 0:
-		r.note("The node does not say who takes part. A public port or an older release never does.")
+		r.note("The node does not say who takes part. A public port never does.")
 	}
 	records, err := readRecords(ctx, c)
 	if err != nil {
@@ -96,7 +96,7 @@ func (r *Roster) addSeats(seats api.Seats, participation []health.Validator, rec
 		seen, rec := observed[seat.Key], records[seat.Key]
 		v := Validator{Validator: seat, State: stateOf(seen.Presence), LastSeen: seen.LastSeen, MissedTurns: seen.MissedTurns}
 		_, stays := upcoming[seat.Key]
-		if len(upcoming) == 0 { // an older release
+		if len(upcoming) == 0 { // the ledger cannot tell so far ahead
 			stays = !rec.Jailed
 		}
 		switch {

@@ -151,7 +151,7 @@ func TestSpareWeightAndAlarm(t *testing.T) {
 	}
 }
 
-func TestOlderReleaseOrPublicPort(t *testing.T) {
+func TestPublicPortWithoutUpcomingSeats(t *testing.T) {
 	n := fakeNode{seats: api.Seats{Current: api.Validators{Validators: seatsOf(0, 1)}}}
 	r := n.read(t)
 	require.Equal(t, []string{"node0 unknown 10", "node1 unknown 10"}, linesOf(r))

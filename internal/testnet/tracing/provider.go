@@ -39,9 +39,6 @@ func New(ctx context.Context, c Config) (*Provider, error) {
 	}
 	grpc := ambient && wantsGRPC(os.Getenv)
 	exporter, err := newExporter(ctx, c.Endpoint, grpc)
-	if err == nil && !grpc {
-		exporter, err = orDefaultPath(ctx, exporter, c.Endpoint)
-	}
 	if err != nil && ambient {
 		c.Warn(fmt.Errorf("tracing is off, because of the OTEL_EXPORTER_OTLP variables: %w", err))
 		return nil, nil

@@ -92,19 +92,6 @@ func TestVariablesAndEndpoints(t *testing.T) {
 	}
 }
 
-func TestAVariableWithoutAPathReachesEitherReceiver(t *testing.T) {
-	for _, path := range []string{"/{$}", tracesPath} {
-		received := make(chan string, 10)
-		routes := http.NewServeMux()
-		routes.HandleFunc(path, func(_ http.ResponseWriter, r *http.Request) { received <- r.URL.Path })
-		s := httptest.NewServer(routes)
-		t.Cleanup(s.Close)
-		t.Setenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", s.URL)
-		require.NoError(t, exportOne(t, FromEnv(os.Getenv)), path)
-		require.Len(t, received, 1, path)
-	}
-}
-
 func TestOnlyABadFlagStopsTheNode(t *testing.T) {
 	_, err := New(t.Context(), Config{Endpoint: "no URL"})
 	require.ErrorContains(t, err, `"no URL": want an HTTP URL`)

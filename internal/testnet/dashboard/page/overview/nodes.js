@@ -25,7 +25,7 @@ function faultButtons({ name, state }, index) {
 export function drawNodes(state, controls) {
   has.leaders ||= state.nodes.some((n) => n.consensus.leader);
   has.votes ||= state.nodes.some((n) => countVotes(n.consensus));
-  const versioned = state.nodes.some((n) => n.status.newest_app_version !== undefined); // a node of an older release gives none
+  const versioned = state.nodes.some((n) => n.status.newest_app_version !== undefined); // a ledger without versions gives none
   const split = partitioned(state);
   patch(byId("nodes"), table(state.nodes.map((node, i) => {
     const { name, url, status, consensus, conditions, silent, group } = node;
