@@ -148,6 +148,7 @@ func TestFailedReleaseOfARefusedResourceIsNoCleanStop(t *testing.T) {
 }
 
 func TestSlowNestedScopeHidesNoFailure(t *testing.T) {
+	const lateRefusal = "the parent gets only a late refusal"
 	slowTask := func(s *registry.Scope) {
 		s.Go("slow", func(ctx context.Context) error {
 			_ = env.Sleep(env.WithoutCancel(ctx), time.Hour)
@@ -163,7 +164,7 @@ func TestSlowNestedScopeHidesNoFailure(t *testing.T) {
 				return never(ctx)
 			}, registry.WithGrace(time.Second))
 		},
-		"the parent gets only a late refusal": func(ctx context.Context, _ *registry.Scope) error {
+		lateRefusal: func(ctx context.Context, _ *registry.Scope) error {
 			_ = registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
 				slowTask(s)
 				return errBoom
@@ -173,8 +174,13 @@ func TestSlowNestedScopeHidesNoFailure(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			err := registry.Run(t.Context(), body)
-			require.ErrorIs(t, err, errBoom, name)
 			require.NotErrorIs(t, err, context.Canceled, name)
+			if name == lateRefusal { // the inner Run has returned the failure, so here it is only the refusal's cause
+				var aborted *registry.AbortedError
+				require.ErrorAs(t, err, &aborted)
+				err = aborted.Failure
+			}
+			require.ErrorIs(t, err, errBoom, name)
 		})
 	}
 }

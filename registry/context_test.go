@@ -65,7 +65,7 @@ func TestContextEndsOnce(t *testing.T) {
 func TestContextHasTheCause(t *testing.T) {
 	_, ctx, err := scopeUnder(t, context.Background(), func(context.Context, *Scope) error { return errWhy })
 	require.Equal(t, errWhy, err)
-	require.Equal(t, errWhy, context.Cause(ctx))
+	require.Equal(t, &AbortedError{Failure: errWhy}, context.Cause(ctx))
 
 	outer, cancel := env.WithCancelCause(context.Background())
 	_, ctx, err = scopeUnder(t, outer, func(ctx context.Context, s *Scope) error {

@@ -25,6 +25,8 @@
 //
 //   - An error of the body, a task or a daemon, a panic, or Goexit, cancels the others at once and is returned by Run.
 //     Several are joined, in order of appearance; none is dropped for being second.
+//   - The cause of that cancellation is an *[AbortedError]. So the waits of the others match context.Canceled, and never
+//     the failure. Causes that a program chooses, as with [Task.Cancel], can be matched.
 //   - An error that says nothing but "cancelled", with the cause that is reported anyway, is an echo and left out: every
 //     leaf of its tree is the cancellation, its cause, or a failure reported already. An error that joins a cancellation
 //     with something else is reported whole, and so is a panic with a cancellation as its value.
@@ -32,12 +34,11 @@
 //     that fails because a sibling has shut down can tell by checking its own context. Done alone does not promise that.
 //   - If ctx ended from outside and somebody said so, and there is nothing else to report, Run returns that error.
 //   - The result matches context.Canceled only if every failure in it does, so that none passes for a clean stop.
-//     Only a *[StuckError] can be joined with the bare cancellation.
 //   - A panic of a task never ends the process: Run returns it as a *[PanicError] with value and stack.
 //   - A panic of the body goes on in the caller of Run, with its own value, once the scope is closed; so does Goexit.
 //     Other failures are then in the events alone, because there is nobody to return them to.
 //   - A release attempts everything: an error, panic or Goexit of one close function is reported and the rest is
-//     released. Close functions run under a context that is not cancelled.
+//     released. Close functions run under a context that is not cancelled. A panic in [Handle.Release] fails the owner too.
 //   - With [WithGrace], a closing that takes too long makes Run return a *[StuckError] naming what is left and where it
 //     was started. Go cannot end a goroutine, so it stays owned: see WithGrace.
 //
@@ -60,8 +61,8 @@
 //
 // # Errors
 //
-// [ClosedError], [PanicError], [StuckError], [RestartError], [ErrGoexit], [ErrNotReady], [ErrReleased]; [UseError] is
-// the value of the one panic that is the caller's fault, the use of something after its end.
+// [AbortedError], [ClosedError], [PanicError], [StuckError], [RestartError], [ErrGoexit], [ErrNotReady], [ErrReleased];
+// [UseError] is the value of the one panic that is the caller's fault, the use of something after its end.
 //
 // # Limits
 //

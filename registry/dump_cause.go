@@ -14,7 +14,7 @@ func (s *Scope) causes(shown error) (texts []string, cause error) {
 	o := s.outcome.Load()
 	if !s.ended && s.ending.Err() != nil {
 		cause = context.Cause(&s.self)
-		if !same(cause, shown) && !o.has(cause) {
+		if !same(cause, shown) && !o.has(failureBehind(cause)) {
 			errs = append(errs, cause)
 		}
 	}

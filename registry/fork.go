@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"reflect"
+	"sync/atomic"
 
 	"github.com/synodkit/synod/internal/seam"
 	"github.com/synodkit/synod/stm"
@@ -12,6 +13,7 @@ import (
 type Task[T any] struct {
 	cancel context.CancelCauseFunc
 	result promise[result[T]]
+	failed atomic.Pointer[result[T]] // set before an error can cancel the scope, which precedes result
 }
 
 type result[T any] struct {
@@ -36,7 +38,13 @@ func Fork[T any](s *Scope, name string, f func(ctx context.Context) (T, error)) 
 		r.err = err
 		t.result.keep(e, r)
 	}
-	if closed := s.spawn(e, run, nil, publish); closed != nil {
+	noteFailure := func(err error) (claimed bool) {
+		if err != nil {
+			t.failed.Store(&result[T]{r.value, err})
+		}
+		return false
+	}
+	if closed := s.spawn(e, run, noteFailure, publish); closed != nil {
 		publish(closed)
 		s.refuse(closed)
 		seam.Refuse(&s.self, run, closed)
@@ -54,13 +62,18 @@ func (t *Task[T]) Poll(tx *stm.Tx) (value T, err error, done bool) {
 	return r.value, r.err, true
 }
 
-// Wait waits for the task's end, or for that of ctx, and returns the result.
+// Wait waits for the task's end, or for that of ctx, and returns the result. If the task's own failure has
+// ended ctx, that is the result too.
 func (t *Task[T]) Wait(ctx context.Context) (T, error) {
 	r, err := t.result.wait(ctx)
-	if err != nil {
-		return r.value, err
+	if err == nil {
+		return r.value, r.err
 	}
-	return r.value, r.err
+	// A second wait for the result would add a transaction, and so change the runs of recorded seeds.
+	if own := t.failed.Load(); own != nil && same(own.err, failureBehind(context.Cause(ctx))) {
+		return own.value, own.err
+	}
+	return r.value, err
 }
 
 // Cancel ends the task's context with a cause and does not wait. What the task then returns because of it is its

@@ -2,10 +2,10 @@ package registry
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/failure"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -37,7 +37,7 @@ func (s *Scope) closeWithin() error {
 		failed := s.result() // before the hand-over, or the parent could get the same failures as late ones
 		if stuck := s.handOver(ctx, join); stuck != nil {
 			s.emit(eventOverdue, "", stuck, s.bound.grace)
-			return errors.Join(stuck, failed)
+			return failure.Join(stuck, failed)
 		}
 		_, _ = s.bound.closed.wait(ctx)
 	}
@@ -45,7 +45,7 @@ func (s *Scope) closeWithin() error {
 		join()
 	}
 	if overdue != nil {
-		return errors.Join(overdue, s.result())
+		return failure.Join(overdue, s.result())
 	}
 	return s.result()
 }

@@ -59,8 +59,8 @@ func (h *Handle[T]) Value() T {
 
 // Release releases the resource before its scope ends and returns the error of that, or a *PanicError. A later Release
 // does nothing and returns nil; one at the same time waits for the first, or for ctx. The close function is shielded
-// from the end of ctx, and may itself call Release. The scope does not report that error again, so a bare
-// defer h.Release(ctx) hides even a panic: join the error to the task's.
+// from the end of ctx, and may itself call Release. Only the caller gets an error of the close function. A panic also
+// fails the scope that owns the resource, which reports it once, even if the caller returns it too.
 func (h *Handle[T]) Release(ctx context.Context) error { return h.held.release(ctx, callerPC(1)) }
 
 // Move gives the resource to another scope, in which it is the youngest. At no moment do both own it, or none. If to is

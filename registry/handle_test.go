@@ -290,14 +290,19 @@ func TestPanicAndGoexitInClose(t *testing.T) {
 }
 
 func TestEarlyReleaseReportsToItsCaller(t *testing.T) {
-	require.NoError(t, registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
-		h, err := registry.Acquire(s, "x", func(context.Context) (int, error) { return 0, nil }, func(context.Context, int) error { panic(errBoom) })
+	var p *registry.PanicError
+	err := registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
+		h, err := registry.Acquire(s, "x", func(context.Context) (int, error) { return 0, nil }, func(context.Context, int) error { return errBoom })
 		require.NoError(t, err)
-		var p *registry.PanicError
+		require.Equal(t, errBoom, h.Release(ctx))
+		require.NoError(t, ctx.Err(), "an error is the caller's alone")
+		h, err = registry.Acquire(s, "y", func(context.Context) (int, error) { return 0, nil }, func(context.Context, int) error { panic(errBoom) })
+		require.NoError(t, err)
 		require.ErrorAs(t, h.Release(ctx), &p)
 		require.ErrorIs(t, p, errBoom)
 		return nil
-	}))
+	})
+	require.Same(t, p, err)
 }
 
 func TestBodyPanicKeepsItsValue(t *testing.T) {

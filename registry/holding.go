@@ -137,6 +137,11 @@ func (h *holding) shut(ctx context.Context, owner *Scope) (err error) {
 	defer func() {
 		if !returned {
 			err = crashed(h.place, recover())
+			// A deferred Release would drop a panic. Goexit ends the caller, which is reported anyway.
+			if p, panicked := err.(*PanicError); panicked && h.byCaller != 0 {
+				p.ofRelease = true
+				owner.fail(h.name, p)
+			}
 		}
 		h.finish(ctx, owner, err)
 	}()

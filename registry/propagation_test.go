@@ -86,7 +86,7 @@ func TestClosingWaitsForACancellationUnderWay(t *testing.T) {
 func TestFailureIsRecordedBeforeItCancels(t *testing.T) {
 	s := scopeWithContext(t.Context())
 	var recorded []bool
-	s.ending.cancel = func(cause error) { recorded = append(recorded, s.outcome.Load().has(cause)) }
+	s.ending.cancel = func(cause error) { recorded = append(recorded, s.outcome.Load().has(failureBehind(cause))) }
 	s.fail("task", errWhy)
 	require.Equal(t, []bool{true}, recorded)
 }

@@ -16,7 +16,7 @@ import (
 //
 // If f does not run, neither do its deferred calls, and a check of ctx.Err before Go cannot rule that out. So never leave
 // it to f alone to release a permit, close an accepted connection or call WaitGroup.Done. Take such a thing inside f, or
-// give it to the scope with [Acquire].
+// give it to the scope with [Acquire]. The rule "defer" of stmvet reports the mistake.
 func (s *Scope) Go(name string, f func(ctx context.Context) error) {
 	e := s.entry()
 	e.scope, e.name, e.kind, e.code, e.run = s, name, task, reflect.ValueOf(f).Pointer(), f

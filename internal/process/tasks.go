@@ -34,7 +34,11 @@ func StartTasks(ctx context.Context, s *registry.Scope, name string, start func(
 			ready()
 			awaitEnd(inner)
 			if ctx.Err() == nil {
-				failure.Store(ctx, context.Cause(inner))
+				cause := context.Cause(inner)
+				if aborted, ok := cause.(*registry.AbortedError); ok {
+					cause = aborted.Failure
+				}
+				failure.Store(ctx, cause)
 			}
 			awaitEnd(ctx)
 			return nil

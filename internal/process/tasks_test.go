@@ -49,7 +49,9 @@ func TestFailureOfATaskIsTheCauseOfTheStop(t *testing.T) {
 					return err
 				}, options...)
 			})
-			assert.ErrorIs(t, cause, failure)
+			var aborted *registry.AbortedError
+			require.ErrorAs(t, cause, &aborted)
+			assert.ErrorIs(t, aborted.Failure, failure)
 			assert.ErrorIs(t, report.Err, failure)
 			assert.Equal(t, 1, strings.Count(fmt.Sprint(report.Err), failure.Error()), "%v", report.Err)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -21,8 +22,18 @@ func newWorkers(n int) []*worker {
 	return all
 }
 
-// cancelAfter cancels the calls for jobs after seq. No further job may start.
-func cancelAfter(ctx context.Context, all []*worker, seq uint64, cause error) {
+// causeFor returns the cause with which a failure cancels other work, which must not take the
+// failure for its own. It returns nil for nil.
+func causeFor(failure error) error {
+	if failure == nil {
+		return nil
+	}
+	return &registry.AbortedError{Failure: failure}
+}
+
+// cancelAfter cancels the calls for jobs after seq, for a failure. No further job may start.
+func cancelAfter(ctx context.Context, all []*worker, seq uint64, failure error) {
+	cause := causeFor(failure)
 	for _, w := range all {
 		if w.seq.Load(ctx) > seq {
 			w.cancel(cause)

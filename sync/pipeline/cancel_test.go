@@ -20,6 +20,7 @@ func TestFailureCancelsLaterCallsOnly(t *testing.T) {
 	bad := errors.New("disk full")
 	simtest.Check(t, func(ctx context.Context) error {
 		var causes [4]error
+		aborted := &registry.AbortedError{Failure: bad}
 		p := pipeline.NewPool(pipeline.PoolConfig{Workers: 4}, func(ctx context.Context, i int) (int, error) {
 			err := env.Sleep(ctx, []time.Duration{time.Minute, time.Second, time.Hour, time.Hour}[i])
 			causes[i] = context.Cause(ctx)
@@ -39,7 +40,7 @@ func TestFailureCancelsLaterCallsOnly(t *testing.T) {
 			assert.Equal(t, []error{nil, bad, bad}, []error{first, second, refusal})
 			return nil
 		})
-		assert.Equal(t, [4]error{nil, nil, bad, bad}, causes)
+		assert.Equal(t, [4]error{nil, nil, aborted, aborted}, causes)
 		return err
 	})
 }
@@ -62,7 +63,9 @@ func TestEveryStageKeepsTheCause(t *testing.T) {
 		var upstream error
 		source := func(ctx context.Context, emit func(int) error) error { upstream = values(ctx, emit); return upstream }
 		_ = pipeline.Map(source, pipeline.PoolConfig{Capacity: 2}, same)(ctx, func(int) error { return bad })
-		assert.ErrorIs(t, upstream, bad)
+		assert.ErrorIs(t, upstream, context.Canceled)
+		assert.NotErrorIs(t, upstream, bad)
+		assert.Equal(t, bad, failureIn(upstream))
 		return nil
 	}, simtest.Runs(50))
 }
@@ -79,4 +82,12 @@ func TestCancellationHidesNoPanic(t *testing.T) {
 		assert.NotErrorIs(t, err, context.Canceled)
 		return nil
 	}, simtest.Runs(50))
+}
+
+// failureIn returns the failure for which a wait was cancelled, or nil.
+func failureIn(err error) error {
+	if aborted, ok := errors.AsType[*registry.AbortedError](err); ok {
+		return aborted.Failure
+	}
+	return nil
 }

@@ -26,9 +26,10 @@
 //
 // An error keeps its place in the order: the consumer receives every earlier result and then the
 // error, as from a sequential loop. Later values may have been processed by then. Their calls that
-// still run are cancelled with the error as the cause, as are the earlier stages. A panic in a
-// worker or an earlier stage becomes a *registry.PanicError. It does not wait for its place, since
-// earlier calls may depend on the one that panicked: it cancels them, and their values are dropped.
+// still run are cancelled, as are the earlier stages. The cause is a *registry.AbortedError, so
+// that their waits do not match the error. A panic in a worker or an earlier stage becomes a
+// *registry.PanicError. It does not wait for its place, since earlier calls may depend on the one
+// that panicked: it cancels them, and their values are dropped.
 // In an unordered pool, an error follows only the results that have finished, and cancels all other
 // calls. An invalid configuration panics.
 //

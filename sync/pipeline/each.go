@@ -15,7 +15,7 @@ import (
 // Values(slices.Values(s)).
 //
 // Each returns nil only if f has returned nil for every value. The first error of f is returned. It
-// cancels the stream and the other calls, with itself as the cause, and the remaining values are
+// cancels the stream and the other calls, as a failure cancels a scope, and the remaining values are
 // skipped. If ctx ends before that, it does the same, and its error is returned instead of any that f
 // returns later. An error of the stream is returned after the calls for the earlier values, unless one
 // of those fails. A panic of f or of the stream cancels the calls and is returned as a *registry.PanicError.

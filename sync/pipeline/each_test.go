@@ -96,7 +96,9 @@ func TestEachCancelsAndAwaitsTheOtherCalls(t *testing.T) {
 					assert.NoError(t, env.Sleep(ctx, time.Second), name)
 					return c.end(cancel)
 				}
-				assert.ErrorIs(t, env.Sleep(ctx, time.Hour), c.want, name)
+				waited := env.Sleep(ctx, time.Hour)
+				assert.Equal(t, name == "cancellation", errors.Is(waited, c.want), name)
+				assert.Equal(t, name != "cancellation", errors.Is(failureIn(waited), c.want), name)
 				return errors.Join(io.ErrClosedPipe, env.Sleep(env.WithoutCancel(ctx), time.Minute))
 			})
 			assert.ErrorIs(t, err, c.want, name)

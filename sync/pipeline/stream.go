@@ -70,7 +70,7 @@ func connect[I, O any](ctx context.Context, in Stream[I], sink prop.Sink[I], out
 	var upstream, downstream, workers error
 	err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		ctx, cancel := env.WithCancelCause(ctx)
-		defer func() { cancel(downstream) }()
+		defer func() { cancel(causeFor(downstream)) }()
 		if work != nil {
 			s.Go("stage workers", func(context.Context) error { workers = work(ctx); return nil })
 		}

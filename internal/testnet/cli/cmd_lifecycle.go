@@ -59,6 +59,9 @@ func (o *storeOptions) withLedger(ctx context.Context, open storeOpener, f func(
 	switch {
 	case errors.Is(err, errLedgerDone):
 		err = result
+		if aborted, ok := errors.AsType[*registry.AbortedError](result); ok { // a task of the ledger has failed
+			err = aborted.Failure
+		}
 	case errors.Is(err, pebble.ErrLocked), errors.Is(err, folder.ErrInUse):
 		return fmt.Errorf("%w; stop the node first", err)
 	}
