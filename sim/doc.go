@@ -42,8 +42,8 @@
 // has failed, and Run still returns); [ErrEndless] stops a run whose time stands still; a [LeakError] names tasks that
 // the scenario has not joined. Ways out of the world that plain Go offers (a go statement, context.Background,
 // a wait under context.WithTimeout, a nested Run, a transaction or a look at the clock inside a body) panic with the reason, and a
-// panic ends the run. A step that blocks outside the world or never ends is a [StuckError]; [Guard] finds goroutines and,
-// in a bubble of testing/synctest, real sleeps, as an [EscapeError].
+// panic ends the run. A step that blocks outside the world or never ends is a [StuckError]; [Guard] finds goroutines, other uses
+// of context.WithTimeout and, in a bubble of testing/synctest, real sleeps, as an [EscapeError].
 //
 // # Concurrency
 //
@@ -56,7 +56,7 @@
 // a task) appears there, not in the Report. The context of another world that runs at the same time is noticed only by
 // its Vars. Deferred functions of tasks that are unwound at the end do run; whatever they ask of the world has no
 // effect. Tasks must not call runtime.LockOSThread. Virtual time ends after about 250 years; later timers never fire.
-// time.Since, time.AfterFunc and a context.WithTimeout that is only polled stay in real time, and nothing reports them.
+// time.Since and time.AfterFunc stay in real time, and nothing reports them.
 // A registry scope keeps about 50 bytes for each task that it has run, until the scope ends.
 //
 // # Sources

@@ -10,7 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/seam"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 )
@@ -84,6 +86,51 @@ func TestGuardFindsGoroutines(t *testing.T) {
 	require.Equal(t, "worker", e.Task)
 	require.Contains(t, e.Stack, "TestGuardFindsGoroutines")
 	require.NoError(t, sim.Run(7, program, sim.Guard()).Err)
+}
+
+// Nothing waits under these contexts, so without Guard their timeouts just never come.
+func TestGuardFindsTimeoutsInRealTime(t *testing.T) {
+	type key struct{}
+	for name, c := range map[string]struct {
+		derive  func(context.Context) (context.Context, context.CancelFunc)
+		escapes bool
+	}{
+		"WithTimeout": {func(ctx context.Context) (context.Context, context.CancelFunc) {
+			return context.WithTimeout(ctx, time.Hour)
+		}, true},
+		"WithDeadline": {func(ctx context.Context) (context.Context, context.CancelFunc) {
+			return context.WithDeadline(ctx, time.Time{})
+		}, true},
+		"env": {func(ctx context.Context) (context.Context, context.CancelFunc) {
+			return env.WithTimeout(ctx, time.Hour)
+		}, false},
+		"WithCancel": {context.WithCancel, false},
+	} {
+		use := func(ctx context.Context) error {
+			ctx, cancel := c.derive(context.WithValue(ctx, key{}, 0))
+			defer cancel()
+			ctx.Deadline()
+			return nil
+		}
+		inScope := func(ctx context.Context) error {
+			ctx, cancel := env.WithTimeout(env.WithoutCancel(ctx), time.Minute)
+			defer cancel()
+			return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error { s.Go("worker", use); return nil })
+		}
+		for task, scenario := range map[string]func(context.Context) error{"main": use, "worker": inScope} {
+			require.NoError(t, sim.Run(1, scenario).Err, name)
+			err := sim.Run(1, scenario, sim.Guard()).Err
+			if !c.escapes {
+				require.NoError(t, err, name)
+				continue
+			}
+			var e *sim.EscapeError
+			require.ErrorAs(t, err, &e, name)
+			require.Equal(t, task, e.Task, name)
+			require.Contains(t, e.What, "use env.WithTimeout", name)
+			require.Contains(t, e.Stack, "TestGuardFindsTimeoutsInRealTime", name)
+		}
+	}
 }
 
 // In a bubble a sleep in real time is found however short, and a blocked channel at once.

@@ -4,16 +4,19 @@ import (
 	"fmt"
 	"path"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/synodkit/synod/internal/seam"
 )
 
-// Guard looks after each step whether the task has started a goroutine of its own and, in a bubble of testing/synctest,
-// whether it has slept in real time; either ends the run with an EscapeError. It counts goroutines: where
-// another one ends in the same step it sees nothing. It costs little, but more than nothing: simtest.Check has it on in one run.
+// Guard looks after each step whether the task has started a goroutine of its own, whether it has called context.WithTimeout
+// or WithDeadline and, in a bubble of testing/synctest, whether it has slept in real time; each ends the run with an
+// EscapeError. It counts goroutines: where another one ends in the same step it sees nothing. Nor does it see a timeout
+// that is derived from the result of WithoutCancel. It costs little, but more than nothing: simtest.Check has it on in one run.
 func Guard() Option {
 	return func(e *engine) {
 		e.guard = new(guard)
@@ -26,6 +29,22 @@ type guard struct {
 	began bool
 	now   time.Time
 	live  int // goroutines that are no tasks
+
+	realTimeout atomic.Pointer[string] // the stack of a call of context.WithTimeout or WithDeadline
+}
+
+// noteRealTimeout is called by the Deadline method of the run's contexts. It only leaves a note for
+// look, since it may run on any goroutine.
+func (g *guard) noteRealTimeout() {
+	var pcs [16]uintptr
+	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs[:])])
+	caller, more := frames.Next()
+	for more && strings.HasSuffix(caller.Function, ".Deadline") { // contexts pass the call on to their parents
+		caller, more = frames.Next()
+	}
+	if caller.Function == "context.WithDeadlineCause" { // the other three functions call this one
+		g.realTimeout.CompareAndSwap(nil, new(string(debug.Stack())))
+	}
 }
 
 func (g *guard) look(e *engine) {
@@ -39,6 +58,10 @@ func (g *guard) look(e *engine) {
 		if stack := startedBy(e); stack != "" {
 			e.fail(&EscapeError{Task: last.name, What: "started a goroutine with a go statement", Stack: stack})
 		}
+	}
+	if stack := g.realTimeout.Load(); stack != nil {
+		const what = "called context.WithTimeout or WithDeadline, whose timer runs in real time; use env.WithTimeout"
+		e.fail(&EscapeError{Task: last.name, What: what, Stack: *stack})
 	}
 	if e.bubble && !now.Equal(g.now) {
 		e.fail(&EscapeError{Task: last.name, What: fmt.Sprintf("slept %v in real time%s", now.Sub(g.now), place())})

@@ -76,6 +76,9 @@ func Run(seed uint64, scenario func(ctx context.Context) error, opts ...Option) 
 		defer seam.WantSites()()
 	}
 	e.root = seam.Root(e.face)
+	if e.guard != nil {
+		e.root.OnDeadline(e.guard.noteRealTimeout)
+	}
 	var err error
 	program := ordered(func() { err = scenario(e.root) })
 	e.begin(e.child(nil, "main", func() {

@@ -14,6 +14,7 @@ type Ctx struct {
 	cancelStd       context.CancelCauseFunc
 	world           World
 	id              uint32
+	onDeadline      func() // inherited from the root; nil unless the world watches for context.WithTimeout
 
 	mu          sync.Mutex // for the race detector: a world runs one task at a time, and orders what a standard context would
 	first, last *hook
@@ -57,6 +58,9 @@ type ownKey struct{}
 
 func newCtx(parent context.Context, w World) *Ctx {
 	c := &Ctx{world: w, id: w.NewID(), src: &source{values: parent, done: make(chan struct{})}}
+	if up, ok := parent.Value(ownKey{}).(*Ctx); ok {
+		c.onDeadline = up.onDeadline
+	}
 	c.src.deadline, _ = parent.Deadline()
 	c.Context, c.cancelStd = context.WithCancelCause(c.src)
 	return c
@@ -64,6 +68,19 @@ func newCtx(parent context.Context, w World) *Ctx {
 
 // Root is the context that a simulation hands to its first task.
 func Root(w World) *Ctx { return newCtx(context.Background(), w) }
+
+// OnDeadline makes Deadline call f, on the caller's goroutine. It applies to c and to all contexts that
+// are derived from it afterwards.
+func (c *Ctx) OnDeadline(f func()) { c.onDeadline = f }
+
+// Deadline returns the deadline in the world's time. context.WithTimeout calls it, and no other
+// method that could tell it from context.WithCancel.
+func (c *Ctx) Deadline() (time.Time, bool) {
+	if c.onDeadline != nil {
+		c.onDeadline()
+	}
+	return c.src.Deadline()
+}
 
 // Value answers for the world and for the nearest Ctx, and otherwise as the parent does.
 func (c *Ctx) Value(k any) any {

@@ -32,4 +32,5 @@
 // derived by the standard library work, while callbacks run in order, in the canceller's step. Derive with
 // [WithCancel] and [WithTimeout]; package env exports them. context.WithCancel over ours is honoured (polled after
 // each step); context.WithTimeout is refused at the first wait, because its timer runs on real time.
+// [Ctx.OnDeadline] lets a world notice the call itself.
 package seam

@@ -11,8 +11,8 @@
 // A test that cannot fail is a failure: Check and Explore report a scenario in which no two tasks ever could run at once
 // or, for Explore, none conflict; a fault armed with [Fault] that never came about; and a program that does something
 // else when the same run is made again, which depends on the order of a map, real time or global randomness. One run of
-// Check is made under sim.Guard in a bubble of testing/synctest, which finds goroutines of the program's own and sleeps
-// in real time.
+// Check is made under sim.Guard in a bubble of testing/synctest, which finds goroutines of the program's own, and sleeps
+// and timeouts of contexts in real time.
 //
 // # Replay
 //
