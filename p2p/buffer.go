@@ -1,8 +1,11 @@
 package p2p
 
+import "bytes"
+
 const (
 	bufferBytesMin   = 256
 	bufferBytesAhead = 16 << 10 // a busy buffer may read so much at once, whatever it waits for
+	bufferBytesIdle  = 64 << 10 // a session that waits keeps no larger buffer unused
 )
 
 // buffer holds what was read and not yet used. It grows only when a read has filled it, by doubling, so that a peer has sent at least
@@ -48,4 +51,16 @@ func (b *buffer) drop(n, keep int) {
 	if len(b.data) > keep {
 		*b = buffer{}
 	}
+}
+
+// isSpare reports whether the buffer is large, and a small one would hold what is in it.
+func (b *buffer) isSpare() bool { return len(b.data) > bufferBytesIdle && b.len() <= bufferBytesIdle }
+
+// shrink keeps no more memory than the unused bytes need.
+func (b *buffer) shrink() {
+	if b.len() == 0 {
+		*b = buffer{}
+		return
+	}
+	*b = buffer{data: bytes.Clone(b.front()), w: b.len(), full: true}
 }

@@ -12,28 +12,20 @@ import (
 	"github.com/synodkit/synod/p2p/table"
 )
 
-func TestOnlyATurnLendsItsMessage(t *testing.T) {
+func TestEachMessageIsNewAndIsTheOnlyAllocation(t *testing.T) {
 	s := p2p.NewSession(t.Context(), workload{askMax: 64, answerMax: 64}.protocol(), table.Initiator,
 		p2p.Conn{Stream: &answering{answer: p2ptest.Frame(tagAnswer)}})
 	request := &filler{tag: tagAsk}
 	exchange := func() table.Message {
 		turn, err := s.Turn().Send(request)
-		m, _, late := turn.Recv()
+		m, _, late := turn.Receive()
 		if err != nil || late != nil {
 			t.Fatal(err, late)
 		}
 		return m
 	}
-	own := func() table.Message {
-		require.NoError(t, s.Send(request))
-		m, err := s.Recv()
-		require.NoError(t, err)
-		return m
-	}
-	before, lent, after := own(), exchange(), own()
-	require.NotSame(t, before, lent)
-	require.NotSame(t, after, lent)
-	require.Zero(t, testing.AllocsPerRun(100, func() { exchange() }), "a request and its response allocate nothing")
+	require.NotSame(t, exchange(), exchange())
+	require.EqualValues(t, 1, testing.AllocsPerRun(100, func() { exchange() }))
 }
 
 func TestSmallMessagesAreReadAtMost16KiBAhead(t *testing.T) {

@@ -42,7 +42,7 @@ func (s *Session) Ahead(m table.Message) error {
 	s.sent.count++
 	s.sent.full = s.sent.full || s.sent.count == spec.Pipeline.High
 	s.sent.enter(size)
-	return s.writeFull()
+	return s.writeFull(size)
 }
 
 // Room says whether to send another message ahead now: up to the High mark, and from there not before only Low are under way, so that they travel in batches.

@@ -56,12 +56,13 @@ func (t Turn) Drained() error {
 	return nil
 }
 
-// Recv is Session.Recv, and gives the turn that follows. The message is valid until the next one of its kind comes; what it points to is the caller's to keep.
-func (t Turn) Recv() (table.Message, Turn, error) {
+// Receive is Session.Recv, and gives the turn that follows. Do not call it Recv: code that releases up to v0.8.0 have
+// generated calls that name, and must not compile, because it overwrites the answers that it has returned.
+func (t Turn) Receive() (table.Message, Turn, error) {
 	if !t.fresh() {
 		return nil, Turn{}, t.stale()
 	}
-	m, err := t.s.recv(true)
+	m, err := t.s.Recv()
 	if err != nil {
 		return nil, Turn{}, err
 	}

@@ -25,7 +25,7 @@ func TestTurnsTakeSteps(t *testing.T) {
 	s := echoing()
 	turn, err := s.Turn().Send(&Say{word{Text: "yes"}})
 	require.NoError(t, err)
-	m, turn, err := turn.Recv()
+	m, turn, err := turn.Receive()
 	require.NoError(t, err)
 	require.Equal(t, "yes", m.(*Echoed).Text)
 	_, err = turn.Send(&Bye{})
@@ -43,15 +43,15 @@ func TestStaleTurns(t *testing.T) {
 		"a round later, in the same state": func(s *p2p.Session) error {
 			first := s.Turn()
 			busy, err := first.Send(blob(1))
-			_, idle, err2 := busy.Recv()
+			_, idle, err2 := busy.Receive()
 			_, err3 := first.Send(blob(1))
 			require.NotEqual(t, first, idle)
 			return errors.Join(err, err2, err3)
 		},
 		"received twice": func(s *p2p.Session) error {
 			busy, err := s.Turn().Send(blob(1))
-			_, _, err2 := busy.Recv()
-			_, _, err3 := busy.Recv()
+			_, _, err2 := busy.Receive()
+			_, _, err3 := busy.Receive()
 			return errors.Join(err, err2, err3)
 		},
 		"behind the session's own step": func(s *p2p.Session) error {
@@ -69,7 +69,7 @@ func TestStaleTurns(t *testing.T) {
 
 func TestZeroTurn(t *testing.T) {
 	require.ErrorIs(t, second(p2p.Turn{}.Send(blob(1))), p2p.ErrStale)
-	_, _, err := p2p.Turn{}.Recv()
+	_, _, err := p2p.Turn{}.Receive()
 	require.ErrorIs(t, err, p2p.ErrStale)
 	require.ErrorIs(t, p2p.Turn{}.Misfit(blob(1)), p2p.ErrStale)
 }
@@ -182,7 +182,7 @@ func BenchmarkTurn(b *testing.B) {
 			if turn, err = turn.Send(say); err != nil {
 				b.Fatal(err)
 			}
-			if _, turn, err = turn.Recv(); err != nil {
+			if _, turn, err = turn.Receive(); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -12,7 +12,7 @@ type ViolationKind uint8
 // The kinds, in the order in which the driver can notice them for one frame.
 const (
 	Stalled     ViolationKind = iota + 1 // it did not read what it asked for within the write limit
-	Timeout                              // it had agency and did not speak within the state's limit
+	Timeout                              // it had agency and did not speak within the state's limit, or stalled inside a message
 	OutOfAgency                          // it spoke while we had agency, or after the protocol's end
 	Oversize                             // a frame of length 0 or above the state's limit
 	WrongTag                             // a message that the state forbids

@@ -2,7 +2,9 @@ package p2p
 
 import (
 	"context"
+	"time"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -23,13 +25,27 @@ func Wait[T any](ctx context.Context, s *Session, f func(tx *stm.Tx) T) (T, erro
 	type result struct {
 		value T
 		gone  error
+		idle  bool
 	}
-	r, err := stm.Query(ctx, func(tx *stm.Tx) result {
+	var idleAt time.Time // zero if there is nothing to release
+	if s.holdsSpare() {
+		idleAt = s.reads.clock.Now().Add(alarmAfter)
+	}
+	query := func(tx *stm.Tx) result {
 		if err := s.conn.Stream.Gone(tx); err != nil {
 			return result{gone: err}
 		}
+		if !idleAt.IsZero() && env.Reached(tx, idleAt) {
+			return result{idle: true}
+		}
 		return result{value: f(tx)}
-	})
+	}
+	r, err := stm.Query(ctx, query)
+	if err == nil && r.idle {
+		s.releaseSpare()
+		idleAt = time.Time{}
+		r, err = stm.Query(ctx, query)
+	}
 	if err != nil {
 		if s.cancelled() != nil {
 			s.end(err)

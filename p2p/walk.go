@@ -17,9 +17,8 @@ type place struct {
 // step is a message that may be sent from a place.
 type step struct {
 	*table.MessageSpec
-	tag  int
-	to   *place
-	kept table.Message // what Turn.Recv parses into, again and again
+	tag int
+	to  *place
 }
 
 // plan makes the places of a valid table; nil if the initial state is missing. share is of each Spread.

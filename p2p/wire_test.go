@@ -153,17 +153,25 @@ func TestForever(t *testing.T) {
 	require.Equal(t, 1, st.armed, "the write deadline alone")
 }
 
-// What is sent waits for a wait, or until it fills a piece of nearly 32 KiB: whole pieces are written at once, the rest stays.
+// What is sent waits for a wait, or until it fills a piece of nearly 32 KiB. Only whole messages are written, and less than a piece stays.
 func TestFlush(t *testing.T) {
 	const piece = 32<<10 - 64
 	st := &script{}
 	s := p2p.NewSession(context.Background(), blobs(100<<10), table.Responder, p2p.Conn{Stream: st})
 	var sent []byte
+	written := 0
 	for i := range 100 {
 		m := &Say{word{Text: strings.Repeat(string(rune('a'+i%26)), 900+i%50*2000)}}
 		require.NoError(t, s.Send(m))
-		sent = append(sent, p2ptest.FrameOf(m)...)
-		require.Len(t, st.wrote, len(sent)/piece*piece)
+		before, frame := len(sent), p2ptest.FrameOf(m)
+		sent = append(sent, frame...)
+		switch {
+		case len(frame) >= piece:
+			written = len(sent)
+		case len(sent)-written >= piece:
+			written = before
+		}
+		require.Equal(t, written, len(st.wrote), "message %d", i)
 	}
 	require.NoError(t, s.Flush())
 	require.True(t, bytes.Equal(sent, st.wrote), "in order, and all of it")

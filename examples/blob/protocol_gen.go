@@ -18,34 +18,23 @@ var sharedTable = Protocol()
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn(), new(initiatorAnswers)}, s
-}
-
-// initiatorAnswers holds what Recv gives, so that it need not be made anew.
-type initiatorAnswers struct {
-	busyBlob         InitiatorBusyBlob
-	busyEnd          InitiatorBusyEnd
-	idlePipelineBlob InitiatorIdlePipelineBlob
-	idlePipelineEnd  InitiatorIdlePipelineEnd
+	return InitiatorIdle{s.Turn()}, s
 }
 
 // InitiatorIdle is the initiator in state Idle: it sends Want or Bye.
 //
 //p2p:linear
 type InitiatorIdle struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // Pipeline is for sending up to 12 Want before the first is answered.
-func (s InitiatorIdle) Pipeline() InitiatorIdlePipeline {
-	return InitiatorIdlePipeline{s.turn, s.answers}
-}
+func (s InitiatorIdle) Pipeline() InitiatorIdlePipeline { return InitiatorIdlePipeline{s.turn} }
 
 // Want sends a Want and goes to Busy.
 func (s InitiatorIdle) Want(m *MsgWant) (InitiatorBusy, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorBusy{next, s.answers}, err
+	return InitiatorBusy{next}, err
 }
 
 // Bye sends a Bye, and nothing can follow.
@@ -58,8 +47,7 @@ func (s InitiatorIdle) Bye() error {
 //
 //p2p:linear
 type InitiatorBusy struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorBusyMsg is what can come in Busy: one of
@@ -85,22 +73,17 @@ type InitiatorBusyEnd struct {
 
 func (*InitiatorBusyEnd) isInitiatorBusy() {}
 
-// Recv waits up to 10s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 10s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorBusy) Recv() (InitiatorBusyMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgBlob:
-		a := &s.answers.busyBlob
-		*a = InitiatorBusyBlob{m, InitiatorBusy{next, s.answers}}
-		return a, nil
+		return &InitiatorBusyBlob{m, InitiatorBusy{next}}, nil
 	case *MsgEnd:
-		a := &s.answers.busyEnd
-		*a = InitiatorBusyEnd{InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorBusyEnd{InitiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -109,14 +92,13 @@ func (s InitiatorBusy) Recv() (InitiatorBusyMsg, error) {
 //
 //p2p:linear
 type InitiatorIdlePipeline struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // Want sends a Want ahead; its answers come after those to the ones before. Call it while there is Room.
 func (s InitiatorIdlePipeline) Want(m *MsgWant) (InitiatorIdlePipeline, error) {
 	next, err := s.turn.Ahead(m)
-	return InitiatorIdlePipeline{next, s.answers}, err
+	return InitiatorIdlePipeline{next}, err
 }
 
 // Room says whether to send another now: up to 12, and then again once no more than 8 are not answered.
@@ -124,7 +106,7 @@ func (s InitiatorIdlePipeline) Room() bool { return s.turn.Room() }
 
 // Idle is the state that the pipeline began in, once every Want is answered; before that it is an error, which ends the session.
 func (s InitiatorIdlePipeline) Idle() (InitiatorIdle, error) {
-	return InitiatorIdle{s.turn, s.answers}, s.turn.Drained()
+	return InitiatorIdle{s.turn}, s.turn.Drained()
 }
 
 // InitiatorIdlePipelineMsg is what can come in IdlePipeline: one of
@@ -150,22 +132,17 @@ type InitiatorIdlePipelineEnd struct {
 
 func (*InitiatorIdlePipelineEnd) isInitiatorIdlePipeline() {}
 
-// Recv waits as long as an answer to Want may take for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits as long as an answer to Want may take for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorIdlePipeline) Recv() (InitiatorIdlePipelineMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgBlob:
-		a := &s.answers.idlePipelineBlob
-		*a = InitiatorIdlePipelineBlob{m, InitiatorIdlePipeline{next, s.answers}}
-		return a, nil
+		return &InitiatorIdlePipelineBlob{m, InitiatorIdlePipeline{next}}, nil
 	case *MsgEnd:
-		a := &s.answers.idlePipelineEnd
-		*a = InitiatorIdlePipelineEnd{InitiatorIdlePipeline{next, s.answers}}
-		return a, nil
+		return &InitiatorIdlePipelineEnd{InitiatorIdlePipeline{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -174,21 +151,14 @@ func (s InitiatorIdlePipeline) Recv() (InitiatorIdlePipelineMsg, error) {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	idleWant ResponderIdleWant
-	idleBye  ResponderIdleBye
+	return ResponderIdle{s.Turn()}, s
 }
 
 // ResponderIdle is the responder in state Idle: it receives Want or Bye.
 //
 //p2p:linear
 type ResponderIdle struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderIdleMsg is what can come in Idle: one of
@@ -213,22 +183,17 @@ type ResponderIdleBye struct {
 
 func (*ResponderIdleBye) isResponderIdle() {}
 
-// Recv waits for ever for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgWant:
-		a := &s.answers.idleWant
-		*a = ResponderIdleWant{m, ResponderBusy{next, s.answers}}
-		return a, nil
+		return &ResponderIdleWant{m, ResponderBusy{next}}, nil
 	case *MsgBye:
-		a := &s.answers.idleBye
-		*a = ResponderIdleBye{}
-		return a, nil
+		return &ResponderIdleBye{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -237,20 +202,19 @@ func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
 //
 //p2p:linear
 type ResponderBusy struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Blob sends a Blob and goes to Busy.
 func (s ResponderBusy) Blob(m *MsgBlob) (ResponderBusy, error) {
 	next, err := s.turn.Send(m)
-	return ResponderBusy{next, s.answers}, err
+	return ResponderBusy{next}, err
 }
 
 // End sends a End and goes to Idle.
 func (s ResponderBusy) End() (ResponderIdle, error) {
 	next, err := s.turn.Send(new(MsgEnd))
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

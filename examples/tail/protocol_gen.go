@@ -19,27 +19,20 @@ var sharedTable = Protocol()
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn(), new(initiatorAnswers)}, s
-}
-
-// initiatorAnswers holds what Recv gives, so that it need not be made anew.
-type initiatorAnswers struct {
-	busyLines InitiatorBusyLines
-	busyWait  InitiatorBusyWait
+	return InitiatorIdle{s.Turn()}, s
 }
 
 // InitiatorIdle is the initiator in state Idle: it sends More or Bye.
 //
 //p2p:linear
 type InitiatorIdle struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // More sends a More and goes to Busy.
 func (s InitiatorIdle) More(m *MsgMore) (InitiatorBusy, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorBusy{next, s.answers}, err
+	return InitiatorBusy{next}, err
 }
 
 // Bye sends a Bye, and nothing can follow.
@@ -52,8 +45,7 @@ func (s InitiatorIdle) Bye() error {
 //
 //p2p:linear
 type InitiatorBusy struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorBusyMsg is what can come in Busy: one of
@@ -79,22 +71,17 @@ type InitiatorBusyWait struct {
 
 func (*InitiatorBusyWait) isInitiatorBusy() {}
 
-// Recv waits up to 10s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 10s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorBusy) Recv() (InitiatorBusyMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgLines:
-		a := &s.answers.busyLines
-		*a = InitiatorBusyLines{m, InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorBusyLines{m, InitiatorIdle{next}}, nil
 	case *MsgWait:
-		a := &s.answers.busyWait
-		*a = InitiatorBusyWait{InitiatorWaiting{next, s.answers}}
-		return a, nil
+		return &InitiatorBusyWait{InitiatorWaiting{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -103,13 +90,12 @@ func (s InitiatorBusy) Recv() (InitiatorBusyMsg, error) {
 //
 //p2p:linear
 type InitiatorWaiting struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
-// Recv waits for ever for a Lines, which leads to Idle. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits for ever for a Lines, which leads to Idle. The message is the caller's to keep.
 func (s InitiatorWaiting) Recv() (*MsgLines, InitiatorIdle, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, InitiatorIdle{}, err
 	}
@@ -117,28 +103,21 @@ func (s InitiatorWaiting) Recv() (*MsgLines, InitiatorIdle, error) {
 	if !ok {
 		return nil, InitiatorIdle{}, s.turn.Misfit(m)
 	}
-	return got, InitiatorIdle{next, s.answers}, nil
+	return got, InitiatorIdle{next}, nil
 }
 
 // NewResponder starts tail/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	idleMore ResponderIdleMore
-	idleBye  ResponderIdleBye
+	return ResponderIdle{s.Turn()}, s
 }
 
 // ResponderIdle is the responder in state Idle: it receives More or Bye.
 //
 //p2p:linear
 type ResponderIdle struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderIdleMsg is what can come in Idle: one of
@@ -163,22 +142,17 @@ type ResponderIdleBye struct {
 
 func (*ResponderIdleBye) isResponderIdle() {}
 
-// Recv waits for ever for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgMore:
-		a := &s.answers.idleMore
-		*a = ResponderIdleMore{m, ResponderBusy{next, s.answers}}
-		return a, nil
+		return &ResponderIdleMore{m, ResponderBusy{next}}, nil
 	case *MsgBye:
-		a := &s.answers.idleBye
-		*a = ResponderIdleBye{}
-		return a, nil
+		return &ResponderIdleBye{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -187,34 +161,32 @@ func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
 //
 //p2p:linear
 type ResponderBusy struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Lines sends a Lines and goes to Idle.
 func (s ResponderBusy) Lines(m *MsgLines) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // Wait sends a Wait and goes to Waiting.
 func (s ResponderBusy) Wait() (ResponderWaiting, error) {
 	next, err := s.turn.Send(new(MsgWait))
-	return ResponderWaiting{next, s.answers}, err
+	return ResponderWaiting{next}, err
 }
 
 // ResponderWaiting is the responder in state Waiting: it sends Lines.
 //
 //p2p:linear
 type ResponderWaiting struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Lines sends a Lines and goes to Idle.
 func (s ResponderWaiting) Lines(m *MsgLines) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -18,27 +18,20 @@ var sharedTable = Protocol()
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn(), new(initiatorAnswers)}, s
-}
-
-// initiatorAnswers holds what Recv gives, so that it need not be made anew.
-type initiatorAnswers struct {
-	bodiesBody InitiatorBodiesBody
-	bodiesEnd  InitiatorBodiesEnd
+	return InitiatorIdle{s.Turn()}, s
 }
 
 // InitiatorIdle is the initiator in state Idle: it sends Request or Done.
 //
 //p2p:linear
 type InitiatorIdle struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // Request sends a Request and goes to Bodies.
 func (s InitiatorIdle) Request(m *MsgRequest) (InitiatorBodies, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorBodies{next, s.answers}, err
+	return InitiatorBodies{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
@@ -51,8 +44,7 @@ func (s InitiatorIdle) Done() error {
 //
 //p2p:linear
 type InitiatorBodies struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorBodiesMsg is what can come in Bodies: one of
@@ -78,22 +70,17 @@ type InitiatorBodiesEnd struct {
 
 func (*InitiatorBodiesEnd) isInitiatorBodies() {}
 
-// Recv waits up to 30s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 30s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorBodies) Recv() (InitiatorBodiesMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgBody:
-		a := &s.answers.bodiesBody
-		*a = InitiatorBodiesBody{m, InitiatorBodies{next, s.answers}}
-		return a, nil
+		return &InitiatorBodiesBody{m, InitiatorBodies{next}}, nil
 	case *MsgEnd:
-		a := &s.answers.bodiesEnd
-		*a = InitiatorBodiesEnd{InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorBodiesEnd{InitiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -102,21 +89,14 @@ func (s InitiatorBodies) Recv() (InitiatorBodiesMsg, error) {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	idleRequest ResponderIdleRequest
-	idleDone    ResponderIdleDone
+	return ResponderIdle{s.Turn()}, s
 }
 
 // ResponderIdle is the responder in state Idle: it receives Request or Done.
 //
 //p2p:linear
 type ResponderIdle struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderIdleMsg is what can come in Idle: one of
@@ -141,22 +121,17 @@ type ResponderIdleDone struct {
 
 func (*ResponderIdleDone) isResponderIdle() {}
 
-// Recv waits for ever for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgRequest:
-		a := &s.answers.idleRequest
-		*a = ResponderIdleRequest{m, ResponderBodies{next, s.answers}}
-		return a, nil
+		return &ResponderIdleRequest{m, ResponderBodies{next}}, nil
 	case *MsgDone:
-		a := &s.answers.idleDone
-		*a = ResponderIdleDone{}
-		return a, nil
+		return &ResponderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -165,20 +140,19 @@ func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
 //
 //p2p:linear
 type ResponderBodies struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Body sends a Body and goes to Bodies.
 func (s ResponderBodies) Body(m *MsgBody) (ResponderBodies, error) {
 	next, err := s.turn.Send(m)
-	return ResponderBodies{next, s.answers}, err
+	return ResponderBodies{next}, err
 }
 
 // End sends a End and goes to Idle.
 func (s ResponderBodies) End() (ResponderIdle, error) {
 	next, err := s.turn.Send(new(MsgEnd))
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -17,29 +17,20 @@ var sharedTable = Protocol()
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn(), new(initiatorAnswers)}, s
-}
-
-// initiatorAnswers holds what Recv gives, so that it need not be made anew.
-type initiatorAnswers struct {
-	busyStartBatch     InitiatorBusyStartBatch
-	busyNoBlocks       InitiatorBusyNoBlocks
-	streamingChunk     InitiatorStreamingChunk
-	streamingBatchDone InitiatorStreamingBatchDone
+	return InitiatorIdle{s.Turn()}, s
 }
 
 // InitiatorIdle is the initiator in state Idle: it sends RequestRange or ClientDone.
 //
 //p2p:linear
 type InitiatorIdle struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // RequestRange sends a RequestRange and goes to Busy.
 func (s InitiatorIdle) RequestRange(m *MsgRequestRange) (InitiatorBusy, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorBusy{next, s.answers}, err
+	return InitiatorBusy{next}, err
 }
 
 // ClientDone sends a ClientDone, and nothing can follow.
@@ -52,8 +43,7 @@ func (s InitiatorIdle) ClientDone() error {
 //
 //p2p:linear
 type InitiatorBusy struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorBusyMsg is what can come in Busy: one of
@@ -78,22 +68,17 @@ type InitiatorBusyNoBlocks struct {
 
 func (*InitiatorBusyNoBlocks) isInitiatorBusy() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorBusy) Recv() (InitiatorBusyMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m.(type) {
 	case *MsgStartBatch:
-		a := &s.answers.busyStartBatch
-		*a = InitiatorBusyStartBatch{InitiatorStreaming{next, s.answers}}
-		return a, nil
+		return &InitiatorBusyStartBatch{InitiatorStreaming{next}}, nil
 	case *MsgNoBlocks:
-		a := &s.answers.busyNoBlocks
-		*a = InitiatorBusyNoBlocks{InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorBusyNoBlocks{InitiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -102,8 +87,7 @@ func (s InitiatorBusy) Recv() (InitiatorBusyMsg, error) {
 //
 //p2p:linear
 type InitiatorStreaming struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorStreamingMsg is what can come in Streaming: one of
@@ -129,22 +113,17 @@ type InitiatorStreamingBatchDone struct {
 
 func (*InitiatorStreamingBatchDone) isInitiatorStreaming() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorStreaming) Recv() (InitiatorStreamingMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgChunk:
-		a := &s.answers.streamingChunk
-		*a = InitiatorStreamingChunk{m, InitiatorStreaming{next, s.answers}}
-		return a, nil
+		return &InitiatorStreamingChunk{m, InitiatorStreaming{next}}, nil
 	case *MsgBatchDone:
-		a := &s.answers.streamingBatchDone
-		*a = InitiatorStreamingBatchDone{InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorStreamingBatchDone{InitiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -153,21 +132,14 @@ func (s InitiatorStreaming) Recv() (InitiatorStreamingMsg, error) {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	idleRequestRange ResponderIdleRequestRange
-	idleClientDone   ResponderIdleClientDone
+	return ResponderIdle{s.Turn()}, s
 }
 
 // ResponderIdle is the responder in state Idle: it receives RequestRange or ClientDone.
 //
 //p2p:linear
 type ResponderIdle struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderIdleMsg is what can come in Idle: one of
@@ -192,22 +164,17 @@ type ResponderIdleClientDone struct {
 
 func (*ResponderIdleClientDone) isResponderIdle() {}
 
-// Recv waits for ever for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgRequestRange:
-		a := &s.answers.idleRequestRange
-		*a = ResponderIdleRequestRange{m, ResponderBusy{next, s.answers}}
-		return a, nil
+		return &ResponderIdleRequestRange{m, ResponderBusy{next}}, nil
 	case *MsgClientDone:
-		a := &s.answers.idleClientDone
-		*a = ResponderIdleClientDone{}
-		return a, nil
+		return &ResponderIdleClientDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -216,40 +183,38 @@ func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
 //
 //p2p:linear
 type ResponderBusy struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // StartBatch sends a StartBatch and goes to Streaming.
 func (s ResponderBusy) StartBatch() (ResponderStreaming, error) {
 	next, err := s.turn.Send(new(MsgStartBatch))
-	return ResponderStreaming{next, s.answers}, err
+	return ResponderStreaming{next}, err
 }
 
 // NoBlocks sends a NoBlocks and goes to Idle.
 func (s ResponderBusy) NoBlocks() (ResponderIdle, error) {
 	next, err := s.turn.Send(new(MsgNoBlocks))
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // ResponderStreaming is the responder in state Streaming: it sends Chunk or BatchDone.
 //
 //p2p:linear
 type ResponderStreaming struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Chunk sends a Chunk and goes to Streaming.
 func (s ResponderStreaming) Chunk(m *MsgChunk) (ResponderStreaming, error) {
 	next, err := s.turn.Send(m)
-	return ResponderStreaming{next, s.answers}, err
+	return ResponderStreaming{next}, err
 }
 
 // BatchDone sends a BatchDone and goes to Idle.
 func (s ResponderStreaming) BatchDone() (ResponderIdle, error) {
 	next, err := s.turn.Send(new(MsgBatchDone))
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -18,46 +18,29 @@ var sharedTable = Protocol()
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn(), new(initiatorAnswers)}, s
-}
-
-// initiatorAnswers holds what Recv gives, so that it need not be made anew.
-type initiatorAnswers struct {
-	canAwaitAwaitReply         InitiatorCanAwaitAwaitReply
-	canAwaitRollForward        InitiatorCanAwaitRollForward
-	canAwaitRollBackward       InitiatorCanAwaitRollBackward
-	mustReplyRollForward       InitiatorMustReplyRollForward
-	mustReplyRollBackward      InitiatorMustReplyRollBackward
-	intersectIntersectFound    InitiatorIntersectIntersectFound
-	intersectIntersectNotFound InitiatorIntersectIntersectNotFound
-	idlePipelineAwaitReply     InitiatorIdlePipelineAwaitReply
-	idlePipelineRollForward    InitiatorIdlePipelineRollForward
-	idlePipelineRollBackward   InitiatorIdlePipelineRollBackward
+	return InitiatorIdle{s.Turn()}, s
 }
 
 // InitiatorIdle is the initiator in state Idle: it sends RequestNext, FindIntersect or Done.
 //
 //p2p:linear
 type InitiatorIdle struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // Pipeline is for sending up to 1000 RequestNext before the first is answered.
-func (s InitiatorIdle) Pipeline() InitiatorIdlePipeline {
-	return InitiatorIdlePipeline{s.turn, s.answers}
-}
+func (s InitiatorIdle) Pipeline() InitiatorIdlePipeline { return InitiatorIdlePipeline{s.turn} }
 
 // RequestNext sends a RequestNext and goes to CanAwait.
 func (s InitiatorIdle) RequestNext() (InitiatorCanAwait, error) {
 	next, err := s.turn.Send(new(MsgRequestNext))
-	return InitiatorCanAwait{next, s.answers}, err
+	return InitiatorCanAwait{next}, err
 }
 
 // FindIntersect sends a FindIntersect and goes to Intersect.
 func (s InitiatorIdle) FindIntersect(m *MsgFindIntersect) (InitiatorIntersect, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorIntersect{next, s.answers}, err
+	return InitiatorIntersect{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
@@ -70,8 +53,7 @@ func (s InitiatorIdle) Done() error {
 //
 //p2p:linear
 type InitiatorCanAwait struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorCanAwaitMsg is what can come in CanAwait: one of
@@ -106,26 +88,19 @@ type InitiatorCanAwaitRollBackward struct {
 
 func (*InitiatorCanAwaitRollBackward) isInitiatorCanAwait() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorCanAwait) Recv() (InitiatorCanAwaitMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgAwaitReply:
-		a := &s.answers.canAwaitAwaitReply
-		*a = InitiatorCanAwaitAwaitReply{InitiatorMustReply{next, s.answers}}
-		return a, nil
+		return &InitiatorCanAwaitAwaitReply{InitiatorMustReply{next}}, nil
 	case *MsgRollForward:
-		a := &s.answers.canAwaitRollForward
-		*a = InitiatorCanAwaitRollForward{m, InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorCanAwaitRollForward{m, InitiatorIdle{next}}, nil
 	case *MsgRollBackward:
-		a := &s.answers.canAwaitRollBackward
-		*a = InitiatorCanAwaitRollBackward{m, InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorCanAwaitRollBackward{m, InitiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -134,8 +109,7 @@ func (s InitiatorCanAwait) Recv() (InitiatorCanAwaitMsg, error) {
 //
 //p2p:linear
 type InitiatorMustReply struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorMustReplyMsg is what can come in MustReply: one of
@@ -162,22 +136,17 @@ type InitiatorMustReplyRollBackward struct {
 
 func (*InitiatorMustReplyRollBackward) isInitiatorMustReply() {}
 
-// Recv waits up to 1h0m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1h0m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorMustReply) Recv() (InitiatorMustReplyMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgRollForward:
-		a := &s.answers.mustReplyRollForward
-		*a = InitiatorMustReplyRollForward{m, InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorMustReplyRollForward{m, InitiatorIdle{next}}, nil
 	case *MsgRollBackward:
-		a := &s.answers.mustReplyRollBackward
-		*a = InitiatorMustReplyRollBackward{m, InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorMustReplyRollBackward{m, InitiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -186,8 +155,7 @@ func (s InitiatorMustReply) Recv() (InitiatorMustReplyMsg, error) {
 //
 //p2p:linear
 type InitiatorIntersect struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorIntersectMsg is what can come in Intersect: one of
@@ -213,22 +181,17 @@ type InitiatorIntersectIntersectNotFound struct {
 
 func (*InitiatorIntersectIntersectNotFound) isInitiatorIntersect() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorIntersect) Recv() (InitiatorIntersectMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgIntersectFound:
-		a := &s.answers.intersectIntersectFound
-		*a = InitiatorIntersectIntersectFound{m, InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorIntersectIntersectFound{m, InitiatorIdle{next}}, nil
 	case *MsgIntersectNotFound:
-		a := &s.answers.intersectIntersectNotFound
-		*a = InitiatorIntersectIntersectNotFound{InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorIntersectIntersectNotFound{InitiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -237,14 +200,13 @@ func (s InitiatorIntersect) Recv() (InitiatorIntersectMsg, error) {
 //
 //p2p:linear
 type InitiatorIdlePipeline struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // RequestNext sends a RequestNext ahead; its answers come after those to the ones before. Call it while there is Room.
 func (s InitiatorIdlePipeline) RequestNext() (InitiatorIdlePipeline, error) {
 	next, err := s.turn.Ahead(new(MsgRequestNext))
-	return InitiatorIdlePipeline{next, s.answers}, err
+	return InitiatorIdlePipeline{next}, err
 }
 
 // Room says whether to send another now: up to 1000, and then again once no more than 500 are not answered.
@@ -252,7 +214,7 @@ func (s InitiatorIdlePipeline) Room() bool { return s.turn.Room() }
 
 // Idle is the state that the pipeline began in, once every RequestNext is answered; before that it is an error, which ends the session.
 func (s InitiatorIdlePipeline) Idle() (InitiatorIdle, error) {
-	return InitiatorIdle{s.turn, s.answers}, s.turn.Drained()
+	return InitiatorIdle{s.turn}, s.turn.Drained()
 }
 
 // InitiatorIdlePipelineMsg is what can come in IdlePipeline: one of
@@ -287,26 +249,19 @@ type InitiatorIdlePipelineRollBackward struct {
 
 func (*InitiatorIdlePipelineRollBackward) isInitiatorIdlePipeline() {}
 
-// Recv waits as long as an answer to RequestNext may take for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits as long as an answer to RequestNext may take for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorIdlePipeline) Recv() (InitiatorIdlePipelineMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgAwaitReply:
-		a := &s.answers.idlePipelineAwaitReply
-		*a = InitiatorIdlePipelineAwaitReply{InitiatorIdlePipeline{next, s.answers}}
-		return a, nil
+		return &InitiatorIdlePipelineAwaitReply{InitiatorIdlePipeline{next}}, nil
 	case *MsgRollForward:
-		a := &s.answers.idlePipelineRollForward
-		*a = InitiatorIdlePipelineRollForward{m, InitiatorIdlePipeline{next, s.answers}}
-		return a, nil
+		return &InitiatorIdlePipelineRollForward{m, InitiatorIdlePipeline{next}}, nil
 	case *MsgRollBackward:
-		a := &s.answers.idlePipelineRollBackward
-		*a = InitiatorIdlePipelineRollBackward{m, InitiatorIdlePipeline{next, s.answers}}
-		return a, nil
+		return &InitiatorIdlePipelineRollBackward{m, InitiatorIdlePipeline{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -315,22 +270,14 @@ func (s InitiatorIdlePipeline) Recv() (InitiatorIdlePipelineMsg, error) {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	idleRequestNext   ResponderIdleRequestNext
-	idleFindIntersect ResponderIdleFindIntersect
-	idleDone          ResponderIdleDone
+	return ResponderIdle{s.Turn()}, s
 }
 
 // ResponderIdle is the responder in state Idle: it receives RequestNext, FindIntersect or Done.
 //
 //p2p:linear
 type ResponderIdle struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderIdleMsg is what can come in Idle: one of
@@ -363,26 +310,19 @@ type ResponderIdleDone struct {
 
 func (*ResponderIdleDone) isResponderIdle() {}
 
-// Recv waits up to 1h0m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1h0m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgRequestNext:
-		a := &s.answers.idleRequestNext
-		*a = ResponderIdleRequestNext{ResponderCanAwait{next, s.answers}}
-		return a, nil
+		return &ResponderIdleRequestNext{ResponderCanAwait{next}}, nil
 	case *MsgFindIntersect:
-		a := &s.answers.idleFindIntersect
-		*a = ResponderIdleFindIntersect{m, ResponderIntersect{next, s.answers}}
-		return a, nil
+		return &ResponderIdleFindIntersect{m, ResponderIntersect{next}}, nil
 	case *MsgDone:
-		a := &s.answers.idleDone
-		*a = ResponderIdleDone{}
-		return a, nil
+		return &ResponderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -391,66 +331,63 @@ func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
 //
 //p2p:linear
 type ResponderCanAwait struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // AwaitReply sends a AwaitReply and goes to MustReply.
 func (s ResponderCanAwait) AwaitReply() (ResponderMustReply, error) {
 	next, err := s.turn.Send(new(MsgAwaitReply))
-	return ResponderMustReply{next, s.answers}, err
+	return ResponderMustReply{next}, err
 }
 
 // RollForward sends a RollForward and goes to Idle.
 func (s ResponderCanAwait) RollForward(m *MsgRollForward) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // RollBackward sends a RollBackward and goes to Idle.
 func (s ResponderCanAwait) RollBackward(m *MsgRollBackward) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // ResponderMustReply is the responder in state MustReply: it sends RollForward or RollBackward.
 //
 //p2p:linear
 type ResponderMustReply struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // RollForward sends a RollForward and goes to Idle.
 func (s ResponderMustReply) RollForward(m *MsgRollForward) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // RollBackward sends a RollBackward and goes to Idle.
 func (s ResponderMustReply) RollBackward(m *MsgRollBackward) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // ResponderIntersect is the responder in state Intersect: it sends IntersectFound or IntersectNotFound.
 //
 //p2p:linear
 type ResponderIntersect struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // IntersectFound sends a IntersectFound and goes to Idle.
 func (s ResponderIntersect) IntersectFound(m *MsgIntersectFound) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // IntersectNotFound sends a IntersectNotFound and goes to Idle.
 func (s ResponderIntersect) IntersectNotFound() (ResponderIdle, error) {
 	next, err := s.turn.Send(new(MsgIntersectNotFound))
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // Tag implements table.Message.

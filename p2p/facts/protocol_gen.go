@@ -18,48 +18,36 @@ var sharedTable = Protocol()
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorStart, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorStart{s.Turn(), new(initiatorAnswers)}, s
-}
-
-// initiatorAnswers holds what Recv gives, so that it need not be made anew.
-type initiatorAnswers struct {
-	streamingFacts    InitiatorStreamingFacts
-	streamingSpent    InitiatorStreamingSpent
-	idlePipelineFacts InitiatorIdlePipelineFacts
-	idlePipelineSpent InitiatorIdlePipelineSpent
+	return InitiatorStart{s.Turn()}, s
 }
 
 // InitiatorStart is the initiator in state Start: it sends Begin.
 //
 //p2p:linear
 type InitiatorStart struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // Begin sends a Begin and goes to Idle.
 func (s InitiatorStart) Begin(m *MsgBegin) (InitiatorIdle, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorIdle{next, s.answers}, err
+	return InitiatorIdle{next}, err
 }
 
 // InitiatorIdle is the initiator in state Idle: it sends Grant or Done.
 //
 //p2p:linear
 type InitiatorIdle struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // Pipeline is for sending up to 2 Grant before the first is answered.
-func (s InitiatorIdle) Pipeline() InitiatorIdlePipeline {
-	return InitiatorIdlePipeline{s.turn, s.answers}
-}
+func (s InitiatorIdle) Pipeline() InitiatorIdlePipeline { return InitiatorIdlePipeline{s.turn} }
 
 // Grant sends a Grant and goes to Streaming.
 func (s InitiatorIdle) Grant(m *MsgGrant) (InitiatorStreaming, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorStreaming{next, s.answers}, err
+	return InitiatorStreaming{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
@@ -72,8 +60,7 @@ func (s InitiatorIdle) Done() error {
 //
 //p2p:linear
 type InitiatorStreaming struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorStreamingMsg is what can come in Streaming: one of
@@ -99,22 +86,17 @@ type InitiatorStreamingSpent struct {
 
 func (*InitiatorStreamingSpent) isInitiatorStreaming() {}
 
-// Recv waits for ever for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorStreaming) Recv() (InitiatorStreamingMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgFacts:
-		a := &s.answers.streamingFacts
-		*a = InitiatorStreamingFacts{m, InitiatorStreaming{next, s.answers}}
-		return a, nil
+		return &InitiatorStreamingFacts{m, InitiatorStreaming{next}}, nil
 	case *MsgSpent:
-		a := &s.answers.streamingSpent
-		*a = InitiatorStreamingSpent{InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorStreamingSpent{InitiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -123,14 +105,13 @@ func (s InitiatorStreaming) Recv() (InitiatorStreamingMsg, error) {
 //
 //p2p:linear
 type InitiatorIdlePipeline struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // Grant sends a Grant ahead; its answers come after those to the ones before. Call it while there is Room.
 func (s InitiatorIdlePipeline) Grant(m *MsgGrant) (InitiatorIdlePipeline, error) {
 	next, err := s.turn.Ahead(m)
-	return InitiatorIdlePipeline{next, s.answers}, err
+	return InitiatorIdlePipeline{next}, err
 }
 
 // Room says whether to send another now: up to 2, and then again once no more than 1 are not answered.
@@ -138,7 +119,7 @@ func (s InitiatorIdlePipeline) Room() bool { return s.turn.Room() }
 
 // Idle is the state that the pipeline began in, once every Grant is answered; before that it is an error, which ends the session.
 func (s InitiatorIdlePipeline) Idle() (InitiatorIdle, error) {
-	return InitiatorIdle{s.turn, s.answers}, s.turn.Drained()
+	return InitiatorIdle{s.turn}, s.turn.Drained()
 }
 
 // InitiatorIdlePipelineMsg is what can come in IdlePipeline: one of
@@ -164,22 +145,17 @@ type InitiatorIdlePipelineSpent struct {
 
 func (*InitiatorIdlePipelineSpent) isInitiatorIdlePipeline() {}
 
-// Recv waits as long as an answer to Grant may take for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits as long as an answer to Grant may take for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorIdlePipeline) Recv() (InitiatorIdlePipelineMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgFacts:
-		a := &s.answers.idlePipelineFacts
-		*a = InitiatorIdlePipelineFacts{m, InitiatorIdlePipeline{next, s.answers}}
-		return a, nil
+		return &InitiatorIdlePipelineFacts{m, InitiatorIdlePipeline{next}}, nil
 	case *MsgSpent:
-		a := &s.answers.idlePipelineSpent
-		*a = InitiatorIdlePipelineSpent{InitiatorIdlePipeline{next, s.answers}}
-		return a, nil
+		return &InitiatorIdlePipelineSpent{InitiatorIdlePipeline{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -188,26 +164,19 @@ func (s InitiatorIdlePipeline) Recv() (InitiatorIdlePipelineMsg, error) {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderStart, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderStart{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	idleGrant ResponderIdleGrant
-	idleDone  ResponderIdleDone
+	return ResponderStart{s.Turn()}, s
 }
 
 // ResponderStart is the responder in state Start: it receives Begin.
 //
 //p2p:linear
 type ResponderStart struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
-// Recv waits up to 10s for a Begin, which leads to Idle. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits up to 10s for a Begin, which leads to Idle. The message is the caller's to keep.
 func (s ResponderStart) Recv() (*MsgBegin, ResponderIdle, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, ResponderIdle{}, err
 	}
@@ -215,15 +184,14 @@ func (s ResponderStart) Recv() (*MsgBegin, ResponderIdle, error) {
 	if !ok {
 		return nil, ResponderIdle{}, s.turn.Misfit(m)
 	}
-	return got, ResponderIdle{next, s.answers}, nil
+	return got, ResponderIdle{next}, nil
 }
 
 // ResponderIdle is the responder in state Idle: it receives Grant or Done.
 //
 //p2p:linear
 type ResponderIdle struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderIdleMsg is what can come in Idle: one of
@@ -248,22 +216,17 @@ type ResponderIdleDone struct {
 
 func (*ResponderIdleDone) isResponderIdle() {}
 
-// Recv waits for ever for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgGrant:
-		a := &s.answers.idleGrant
-		*a = ResponderIdleGrant{m, ResponderStreaming{next, s.answers}}
-		return a, nil
+		return &ResponderIdleGrant{m, ResponderStreaming{next}}, nil
 	case *MsgDone:
-		a := &s.answers.idleDone
-		*a = ResponderIdleDone{}
-		return a, nil
+		return &ResponderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -272,20 +235,19 @@ func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
 //
 //p2p:linear
 type ResponderStreaming struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Facts sends a Facts and goes to Streaming.
 func (s ResponderStreaming) Facts(m *MsgFacts) (ResponderStreaming, error) {
 	next, err := s.turn.Send(m)
-	return ResponderStreaming{next, s.answers}, err
+	return ResponderStreaming{next}, err
 }
 
 // Spent sends a Spent and goes to Idle.
 func (s ResponderStreaming) Spent() (ResponderIdle, error) {
 	next, err := s.turn.Send(new(MsgSpent))
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -19,38 +19,27 @@ var sharedTable = Protocol()
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorPropose, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorPropose{s.Turn(), new(initiatorAnswers)}, s
-}
-
-// initiatorAnswers holds what Recv gives, so that it need not be made anew.
-type initiatorAnswers struct {
-	confirmAccept       InitiatorConfirmAccept
-	confirmRefuse       InitiatorConfirmRefuse
-	confirmAskConsensus InitiatorConfirmAskConsensus
-	decideAccept        InitiatorDecideAccept
-	decideRefuse        InitiatorDecideRefuse
+	return InitiatorPropose{s.Turn()}, s
 }
 
 // InitiatorPropose is the initiator in state Propose: it sends Propose.
 //
 //p2p:linear
 type InitiatorPropose struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // Propose sends a Propose and goes to Confirm.
 func (s InitiatorPropose) Propose(m *MsgPropose) (InitiatorConfirm, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorConfirm{next, s.answers}, err
+	return InitiatorConfirm{next}, err
 }
 
 // InitiatorConfirm is the initiator in state Confirm: it receives Accept, Refuse or AskConsensus.
 //
 //p2p:linear
 type InitiatorConfirm struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorConfirmMsg is what can come in Confirm: one of
@@ -83,26 +72,19 @@ type InitiatorConfirmAskConsensus struct {
 
 func (*InitiatorConfirmAskConsensus) isInitiatorConfirm() {}
 
-// Recv waits up to 10s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 10s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorConfirm) Recv() (InitiatorConfirmMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgAccept:
-		a := &s.answers.confirmAccept
-		*a = InitiatorConfirmAccept{m}
-		return a, nil
+		return &InitiatorConfirmAccept{m}, nil
 	case *MsgRefuse:
-		a := &s.answers.confirmRefuse
-		*a = InitiatorConfirmRefuse{m}
-		return a, nil
+		return &InitiatorConfirmRefuse{m}, nil
 	case *MsgAskConsensus:
-		a := &s.answers.confirmAskConsensus
-		*a = InitiatorConfirmAskConsensus{InitiatorDeclare{next, s.answers}}
-		return a, nil
+		return &InitiatorConfirmAskConsensus{InitiatorDeclare{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -111,22 +93,20 @@ func (s InitiatorConfirm) Recv() (InitiatorConfirmMsg, error) {
 //
 //p2p:linear
 type InitiatorDeclare struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // Consensus sends a Consensus and goes to Decide.
 func (s InitiatorDeclare) Consensus(m *MsgConsensus) (InitiatorDecide, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorDecide{next, s.answers}, err
+	return InitiatorDecide{next}, err
 }
 
 // InitiatorDecide is the initiator in state Decide: it receives Accept or Refuse.
 //
 //p2p:linear
 type InitiatorDecide struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorDecideMsg is what can come in Decide: one of
@@ -151,22 +131,17 @@ type InitiatorDecideRefuse struct {
 
 func (*InitiatorDecideRefuse) isInitiatorDecide() {}
 
-// Recv waits up to 10s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 10s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorDecide) Recv() (InitiatorDecideMsg, error) {
-	m, _, err := s.turn.Recv()
+	m, _, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgAccept:
-		a := &s.answers.decideAccept
-		*a = InitiatorDecideAccept{m}
-		return a, nil
+		return &InitiatorDecideAccept{m}, nil
 	case *MsgRefuse:
-		a := &s.answers.decideRefuse
-		*a = InitiatorDecideRefuse{m}
-		return a, nil
+		return &InitiatorDecideRefuse{m}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -185,9 +160,9 @@ type ResponderPropose struct {
 	turn p2p.Turn
 }
 
-// Recv waits up to 10s for a Propose, which leads to Confirm. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits up to 10s for a Propose, which leads to Confirm. The message is the caller's to keep.
 func (s ResponderPropose) Recv() (*MsgPropose, ResponderConfirm, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, ResponderConfirm{}, err
 	}
@@ -230,9 +205,9 @@ type ResponderDeclare struct {
 	turn p2p.Turn
 }
 
-// Recv waits up to 10s for a Consensus, which leads to Decide. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits up to 10s for a Consensus, which leads to Decide. The message is the caller's to keep.
 func (s ResponderDeclare) Recv() (*MsgConsensus, ResponderDecide, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, ResponderDecide{}, err
 	}

@@ -46,9 +46,9 @@ type InitiatorPinged struct {
 	turn p2p.Turn
 }
 
-// Recv waits up to 1m0s for a Pong, which leads to Idle. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits up to 1m0s for a Pong, which leads to Idle. The message is the caller's to keep.
 func (s InitiatorPinged) Recv() (*MsgPong, InitiatorIdle, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, InitiatorIdle{}, err
 	}
@@ -63,21 +63,14 @@ func (s InitiatorPinged) Recv() (*MsgPong, InitiatorIdle, error) {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	idlePing ResponderIdlePing
-	idleDone ResponderIdleDone
+	return ResponderIdle{s.Turn()}, s
 }
 
 // ResponderIdle is the responder in state Idle: it receives Ping or Done.
 //
 //p2p:linear
 type ResponderIdle struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderIdleMsg is what can come in Idle: one of
@@ -102,22 +95,17 @@ type ResponderIdleDone struct {
 
 func (*ResponderIdleDone) isResponderIdle() {}
 
-// Recv waits up to 5m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 5m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgPing:
-		a := &s.answers.idlePing
-		*a = ResponderIdlePing{m, ResponderPinged{next, s.answers}}
-		return a, nil
+		return &ResponderIdlePing{m, ResponderPinged{next}}, nil
 	case *MsgDone:
-		a := &s.answers.idleDone
-		*a = ResponderIdleDone{}
-		return a, nil
+		return &ResponderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -126,14 +114,13 @@ func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
 //
 //p2p:linear
 type ResponderPinged struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Pong sends a Pong and goes to Idle.
 func (s ResponderPinged) Pong(m *MsgPong) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -17,27 +17,20 @@ var sharedTable = Protocol()
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn(), new(initiatorAnswers)}, s
-}
-
-// initiatorAnswers holds what Recv gives, so that it need not be made anew.
-type initiatorAnswers struct {
-	streamingMessage InitiatorStreamingMessage
-	streamingSpent   InitiatorStreamingSpent
+	return InitiatorIdle{s.Turn()}, s
 }
 
 // InitiatorIdle is the initiator in state Idle: it sends Grant or Done.
 //
 //p2p:linear
 type InitiatorIdle struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // Grant sends a Grant and goes to Streaming.
 func (s InitiatorIdle) Grant(m *MsgGrant) (InitiatorStreaming, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorStreaming{next, s.answers}, err
+	return InitiatorStreaming{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
@@ -50,8 +43,7 @@ func (s InitiatorIdle) Done() error {
 //
 //p2p:linear
 type InitiatorStreaming struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorStreamingMsg is what can come in Streaming: one of
@@ -77,22 +69,17 @@ type InitiatorStreamingSpent struct {
 
 func (*InitiatorStreamingSpent) isInitiatorStreaming() {}
 
-// Recv waits for ever for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorStreaming) Recv() (InitiatorStreamingMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgMessage:
-		a := &s.answers.streamingMessage
-		*a = InitiatorStreamingMessage{m, InitiatorStreaming{next, s.answers}}
-		return a, nil
+		return &InitiatorStreamingMessage{m, InitiatorStreaming{next}}, nil
 	case *MsgSpent:
-		a := &s.answers.streamingSpent
-		*a = InitiatorStreamingSpent{InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorStreamingSpent{InitiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -101,21 +88,14 @@ func (s InitiatorStreaming) Recv() (InitiatorStreamingMsg, error) {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	idleGrant ResponderIdleGrant
-	idleDone  ResponderIdleDone
+	return ResponderIdle{s.Turn()}, s
 }
 
 // ResponderIdle is the responder in state Idle: it receives Grant or Done.
 //
 //p2p:linear
 type ResponderIdle struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderIdleMsg is what can come in Idle: one of
@@ -140,22 +120,17 @@ type ResponderIdleDone struct {
 
 func (*ResponderIdleDone) isResponderIdle() {}
 
-// Recv waits for ever for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgGrant:
-		a := &s.answers.idleGrant
-		*a = ResponderIdleGrant{m, ResponderStreaming{next, s.answers}}
-		return a, nil
+		return &ResponderIdleGrant{m, ResponderStreaming{next}}, nil
 	case *MsgDone:
-		a := &s.answers.idleDone
-		*a = ResponderIdleDone{}
-		return a, nil
+		return &ResponderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -164,20 +139,19 @@ func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
 //
 //p2p:linear
 type ResponderStreaming struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Message sends a Message and goes to Streaming.
 func (s ResponderStreaming) Message(m *MsgMessage) (ResponderStreaming, error) {
 	next, err := s.turn.Send(m)
-	return ResponderStreaming{next, s.answers}, err
+	return ResponderStreaming{next}, err
 }
 
 // Spent sends a Spent and goes to Idle.
 func (s ResponderStreaming) Spent() (ResponderIdle, error) {
 	next, err := s.turn.Send(new(MsgSpent))
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

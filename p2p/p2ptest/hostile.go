@@ -128,6 +128,9 @@ func (d duel) run(ctx context.Context) error {
 	return errors.Join(write(other, []byte("unaffected")), readFull(otherEnd, []byte("unaffected")))
 }
 
+// stallLimit is how long a session waits for a message that has begun and makes no progress.
+const stallLimit = 30 * time.Second
+
 // suffer plays the victim and judges what it notices.
 func (d duel) suffer(ctx context.Context, conn p2p.Conn) error {
 	s := p2p.NewSession(ctx, d.p, d.role, conn)
@@ -144,8 +147,12 @@ func (d duel) suffer(ctx context.Context, conn p2p.Conn) error {
 	if v.Kind != d.attack.Want || v.State != state.Name || v.Peer != "mallory" || v.Protocol != d.p.Name || v.Err == nil {
 		return fmt.Errorf("another violation than %v: %v", d.attack.Want, v)
 	}
-	if took := env.Now(ctx).Sub(start); v.Kind == p2p.Timeout && (took < state.Timeout || took > (state.Timeout+state.Spread)*5/4) {
-		return fmt.Errorf("a limit of %v was noticed after %v", state.Timeout, took)
+	least, most := state.Timeout, state.Timeout+state.Spread
+	if len(d.attack.Bytes) > 0 {
+		least, most = min(least, stallLimit), min(most, stallLimit)
+	}
+	if took := env.Now(ctx).Sub(start); v.Kind == p2p.Timeout && (took < least || took > most*5/4) {
+		return fmt.Errorf("a limit of %v was noticed after %v", least, took)
 	} else if v.Kind != p2p.Timeout && took > time.Second {
 		return fmt.Errorf("noticed only after %v", took)
 	}

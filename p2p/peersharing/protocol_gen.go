@@ -48,9 +48,9 @@ type InitiatorAsked struct {
 	turn p2p.Turn
 }
 
-// Recv waits up to 10s for a Peers, which leads to Idle. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits up to 10s for a Peers, which leads to Idle. The message is the caller's to keep.
 func (s InitiatorAsked) Recv() (*MsgPeers, InitiatorIdle, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, InitiatorIdle{}, err
 	}
@@ -65,21 +65,14 @@ func (s InitiatorAsked) Recv() (*MsgPeers, InitiatorIdle, error) {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	idleAsk  ResponderIdleAsk
-	idleDone ResponderIdleDone
+	return ResponderIdle{s.Turn()}, s
 }
 
 // ResponderIdle is the responder in state Idle: it receives Ask or Done.
 //
 //p2p:linear
 type ResponderIdle struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderIdleMsg is what can come in Idle: one of
@@ -104,22 +97,17 @@ type ResponderIdleDone struct {
 
 func (*ResponderIdleDone) isResponderIdle() {}
 
-// Recv waits up to 10s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 10s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgAsk:
-		a := &s.answers.idleAsk
-		*a = ResponderIdleAsk{m, ResponderAsked{next, s.answers}}
-		return a, nil
+		return &ResponderIdleAsk{m, ResponderAsked{next}}, nil
 	case *MsgDone:
-		a := &s.answers.idleDone
-		*a = ResponderIdleDone{}
-		return a, nil
+		return &ResponderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -128,14 +116,13 @@ func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
 //
 //p2p:linear
 type ResponderAsked struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Peers sends a Peers and goes to Idle.
 func (s ResponderAsked) Peers(m *MsgPeers) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -55,7 +55,8 @@ func TestBroken(t *testing.T) {
 		},
 		"table.go:20: ": {"Version: 1", "Version: elsewhere"},
 		"message Ping: field Cookie would not be sent, since AppendTo": {"Cookie uint16\n", "Cookie uint16\ntable.Empty\n"},
-		"message Ping: field note would not be sent":                   {"Cookie uint16\n", "Cookie uint16\nnote string\n"},
+		"message Ping: field Ratios[].exact of":                        {"Cookie uint16\n", "Cookie uint16\nRatios map[int]struct{ exact bool }\n"},
+		"message Ping: field note of main.MsgPing would not":           {"Cookie uint16\n", "Cookie uint16\nnote string\n"},
 	} {
 		file := filepath.Join(t.TempDir(), "table.go")
 		broken := strings.Replace(string(text), change[0], change[1], 1)

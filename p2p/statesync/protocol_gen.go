@@ -17,31 +17,20 @@ var sharedTable = Protocol()
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn(), new(initiatorAnswers)}, s
-}
-
-// initiatorAnswers holds what Recv gives, so that it need not be made anew.
-type initiatorAnswers struct {
-	busyNoSnapshot InitiatorBusyNoSnapshot
-	busySnapshot   InitiatorBusySnapshot
-	headersHeader  InitiatorHeadersHeader
-	headersState   InitiatorHeadersState
-	stateChunk     InitiatorStateChunk
-	stateEnd       InitiatorStateEnd
+	return InitiatorIdle{s.Turn()}, s
 }
 
 // InitiatorIdle is the initiator in state Idle: it sends GetSnapshot or Done.
 //
 //p2p:linear
 type InitiatorIdle struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // GetSnapshot sends a GetSnapshot and goes to Busy.
 func (s InitiatorIdle) GetSnapshot(m *MsgGetSnapshot) (InitiatorBusy, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorBusy{next, s.answers}, err
+	return InitiatorBusy{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
@@ -54,8 +43,7 @@ func (s InitiatorIdle) Done() error {
 //
 //p2p:linear
 type InitiatorBusy struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorBusyMsg is what can come in Busy: one of
@@ -81,22 +69,17 @@ type InitiatorBusySnapshot struct {
 
 func (*InitiatorBusySnapshot) isInitiatorBusy() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorBusy) Recv() (InitiatorBusyMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgNoSnapshot:
-		a := &s.answers.busyNoSnapshot
-		*a = InitiatorBusyNoSnapshot{InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorBusyNoSnapshot{InitiatorIdle{next}}, nil
 	case *MsgSnapshot:
-		a := &s.answers.busySnapshot
-		*a = InitiatorBusySnapshot{m, InitiatorHeaders{next, s.answers}}
-		return a, nil
+		return &InitiatorBusySnapshot{m, InitiatorHeaders{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -105,8 +88,7 @@ func (s InitiatorBusy) Recv() (InitiatorBusyMsg, error) {
 //
 //p2p:linear
 type InitiatorHeaders struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorHeadersMsg is what can come in Headers: one of
@@ -133,22 +115,17 @@ type InitiatorHeadersState struct {
 
 func (*InitiatorHeadersState) isInitiatorHeaders() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorHeaders) Recv() (InitiatorHeadersMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgHeader:
-		a := &s.answers.headersHeader
-		*a = InitiatorHeadersHeader{m, InitiatorHeaders{next, s.answers}}
-		return a, nil
+		return &InitiatorHeadersHeader{m, InitiatorHeaders{next}}, nil
 	case *MsgState:
-		a := &s.answers.headersState
-		*a = InitiatorHeadersState{m, InitiatorState{next, s.answers}}
-		return a, nil
+		return &InitiatorHeadersState{m, InitiatorState{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -157,8 +134,7 @@ func (s InitiatorHeaders) Recv() (InitiatorHeadersMsg, error) {
 //
 //p2p:linear
 type InitiatorState struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorStateMsg is what can come in State: one of
@@ -184,22 +160,17 @@ type InitiatorStateEnd struct {
 
 func (*InitiatorStateEnd) isInitiatorState() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorState) Recv() (InitiatorStateMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgChunk:
-		a := &s.answers.stateChunk
-		*a = InitiatorStateChunk{m, InitiatorState{next, s.answers}}
-		return a, nil
+		return &InitiatorStateChunk{m, InitiatorState{next}}, nil
 	case *MsgEnd:
-		a := &s.answers.stateEnd
-		*a = InitiatorStateEnd{InitiatorIdle{next, s.answers}}
-		return a, nil
+		return &InitiatorStateEnd{InitiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -208,21 +179,14 @@ func (s InitiatorState) Recv() (InitiatorStateMsg, error) {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	idleGetSnapshot ResponderIdleGetSnapshot
-	idleDone        ResponderIdleDone
+	return ResponderIdle{s.Turn()}, s
 }
 
 // ResponderIdle is the responder in state Idle: it receives GetSnapshot or Done.
 //
 //p2p:linear
 type ResponderIdle struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderIdleMsg is what can come in Idle: one of
@@ -247,22 +211,17 @@ type ResponderIdleDone struct {
 
 func (*ResponderIdleDone) isResponderIdle() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgGetSnapshot:
-		a := &s.answers.idleGetSnapshot
-		*a = ResponderIdleGetSnapshot{m, ResponderBusy{next, s.answers}}
-		return a, nil
+		return &ResponderIdleGetSnapshot{m, ResponderBusy{next}}, nil
 	case *MsgDone:
-		a := &s.answers.idleDone
-		*a = ResponderIdleDone{}
-		return a, nil
+		return &ResponderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -271,60 +230,57 @@ func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
 //
 //p2p:linear
 type ResponderBusy struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // NoSnapshot sends a NoSnapshot and goes to Idle.
 func (s ResponderBusy) NoSnapshot() (ResponderIdle, error) {
 	next, err := s.turn.Send(new(MsgNoSnapshot))
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // Snapshot sends a Snapshot and goes to Headers.
 func (s ResponderBusy) Snapshot(m *MsgSnapshot) (ResponderHeaders, error) {
 	next, err := s.turn.Send(m)
-	return ResponderHeaders{next, s.answers}, err
+	return ResponderHeaders{next}, err
 }
 
 // ResponderHeaders is the responder in state Headers: it sends Header or State.
 //
 //p2p:linear
 type ResponderHeaders struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Header sends a Header and goes to Headers.
 func (s ResponderHeaders) Header(m *MsgHeader) (ResponderHeaders, error) {
 	next, err := s.turn.Send(m)
-	return ResponderHeaders{next, s.answers}, err
+	return ResponderHeaders{next}, err
 }
 
 // State sends a State and goes to State.
 func (s ResponderHeaders) State(m *MsgState) (ResponderState, error) {
 	next, err := s.turn.Send(m)
-	return ResponderState{next, s.answers}, err
+	return ResponderState{next}, err
 }
 
 // ResponderState is the responder in state State: it sends Chunk or End.
 //
 //p2p:linear
 type ResponderState struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Chunk sends a Chunk and goes to State.
 func (s ResponderState) Chunk(m *MsgChunk) (ResponderState, error) {
 	next, err := s.turn.Send(m)
-	return ResponderState{next, s.answers}, err
+	return ResponderState{next}, err
 }
 
 // End sends a End and goes to Idle.
 func (s ResponderState) End() (ResponderIdle, error) {
 	next, err := s.turn.Send(new(MsgEnd))
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

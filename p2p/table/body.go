@@ -2,7 +2,6 @@ package table
 
 import (
 	"fmt"
-	"reflect"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/p2p/internal/dropped"
@@ -22,26 +21,18 @@ func (Empty) ParseFrom(b []byte) error {
 	return nil
 }
 
-// generated is what package p2p/protogen makes for a message: the same encoding, without reflection.
-type generated interface {
-	AppendCBOR(b []byte) ([]byte, error)
-	ParseCBOR(b []byte) error
-}
-
 // AppendBody appends the canonical CBOR of v: what AppendTo of most messages does. It uses the code that protogen has generated for v's type, or
 // reflection if there is none; the bytes are the same, unless v holds a cbor.Item that lacks MarshalCBOR.
 //
-// It returns chain.ErrEncoding with the field's name if a field is set and would not arrive: one beside an embedded type that brings the encoding,
-// one that another field shadows, or one that only an item's AppendCBOR would send, where reflection is used.
+// It returns chain.ErrEncoding with the field's name if v's type has, at any depth, an unexported field without the tag `cbor:"-"`. Types that
+// have their own encoding, such as time.Time, are not looked into. It also does so if a field is set and would not arrive: one beside an embedded
+// type that brings the encoding, one that another field shadows, or one that only an item's AppendCBOR would send, where reflection is used.
 func AppendBody(b []byte, v any) ([]byte, error) {
-	if g, ok := v.(generated); ok {
-		if err := dropped.CheckGenerated(reflect.ValueOf(v)); err != nil {
-			return b, fmt.Errorf("%w: %w", chain.ErrEncoding, err)
-		}
-		return g.AppendCBOR(b)
-	}
-	if err := dropped.CheckReflected(reflect.ValueOf(v)); err != nil {
+	if err := dropped.CheckValue(v); err != nil {
 		return b, fmt.Errorf("%w: %w", chain.ErrEncoding, err)
+	}
+	if g, ok := v.(dropped.Generated); ok {
+		return g.AppendCBOR(b)
 	}
 	body, err := chain.Marshal(v)
 	if err != nil {
@@ -52,7 +43,7 @@ func AppendBody(b []byte, v any) ([]byte, error) {
 
 // ParseBody sets what v points to from canonical CBOR, and refuses any other: what ParseFrom of most messages does. After an error *v is worth nothing.
 func ParseBody(b []byte, v any) error {
-	if g, ok := v.(generated); ok {
+	if g, ok := v.(dropped.Generated); ok {
 		return g.ParseCBOR(b)
 	}
 	return chain.Unmarshal(b, v)

@@ -11,11 +11,11 @@ import (
 	"github.com/synodkit/synod/p2p/table"
 )
 
-// coin is an item whose encoding carries units, and not cached.
+// coin is an item whose encoding carries units, and not cached. Their tags let its type pass.
 type coin struct {
 	Denom  string
-	units  uint64
-	cached string
+	units  uint64 `cbor:"-"`
+	cached string `cbor:"-"`
 }
 
 func (c coin) AppendCBOR(b []byte) ([]byte, error) {

@@ -100,10 +100,12 @@ type (
 	// stamped is an item that inherits the encoding of reflection, and whose own carries more.
 	stamped struct {
 		chain.Point
-		stamp uint64
+		stamp uint64 `cbor:"-"`
 	}
 	// counter is an item without an exported field.
-	counter struct{ n uint64 }
+	counter struct {
+		n uint64 `cbor:"-"`
+	}
 	// newer overrides the encoding that it would inherit.
 	newer struct {
 		version1
@@ -157,14 +159,14 @@ func TestAppendBodyFindsALossAtAnyPlace(t *testing.T) {
 		&newer{Added: 1},
 		&struct {
 			Coins []coin
-			local coin
+			local coin `cbor:"-"`
 			Bytes []byte
 		}{local: coin{units: 1}, Bytes: []byte{1}},
 	} {
 		_, err := table.AppendBody(nil, v)
 		require.NoError(t, err, "%T", v)
 	}
-	require.NoError(t, dropped.CheckGenerated(reflect.ValueOf((*version1)(nil))))
+	require.NoError(t, dropped.CheckValue((*version2)(nil)))
 }
 
 func TestOnlyFieldsWithDataCountBesideAnInheritedEncoding(t *testing.T) {

@@ -74,6 +74,10 @@ type Protocol struct {
 	States   []State
 	Messages []MessageSpec
 	Values   []Value // what the rules of messages speak of
+
+	// SessionsPerPeer is how many sessions of one peer a responder can serve at once: the default of
+	// mesh.Session.ServeMax. Zero means one, so that a responder may keep state for each peer.
+	SessionsPerPeer int
 }
 
 // ID is the identifier under which streams of this protocol are opened.

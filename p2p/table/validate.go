@@ -51,6 +51,9 @@ func (p *Protocol) checkNames() (f faults) {
 	if p.Version == 0 {
 		f.add("version 0")
 	}
+	if p.SessionsPerPeer < 0 {
+		f.add("SessionsPerPeer is %d, must not be negative", p.SessionsPerPeer)
+	}
 	if len(p.States) == 0 || len(p.States) > statesMax {
 		f.add("%d states, of 1 to %d", len(p.States), statesMax)
 	}

@@ -59,9 +59,9 @@ type InitiatorIDsWait struct {
 	turn p2p.Turn
 }
 
-// Recv waits for ever for a ReplyIDs, which leads to Idle. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits for ever for a ReplyIDs, which leads to Idle. The message is the caller's to keep.
 func (s InitiatorIDsWait) Recv() (*MsgReplyIDs, InitiatorIdle, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, InitiatorIdle{}, err
 	}
@@ -79,9 +79,9 @@ type InitiatorIDsNow struct {
 	turn p2p.Turn
 }
 
-// Recv waits up to 10s for a ReplyIDs, which leads to Idle. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits up to 10s for a ReplyIDs, which leads to Idle. The message is the caller's to keep.
 func (s InitiatorIDsNow) Recv() (*MsgReplyIDs, InitiatorIdle, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, InitiatorIdle{}, err
 	}
@@ -99,9 +99,9 @@ type InitiatorTxs struct {
 	turn p2p.Turn
 }
 
-// Recv waits up to 30s for a ReplyTxs, which leads to Idle. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits up to 30s for a ReplyTxs, which leads to Idle. The message is the caller's to keep.
 func (s InitiatorTxs) Recv() (*MsgReplyTxs, InitiatorIdle, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, InitiatorIdle{}, err
 	}
@@ -116,23 +116,14 @@ func (s InitiatorTxs) Recv() (*MsgReplyTxs, InitiatorIdle, error) {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	idleAwaitIDs   ResponderIdleAwaitIDs
-	idleRequestIDs ResponderIdleRequestIDs
-	idleRequestTxs ResponderIdleRequestTxs
-	idleDone       ResponderIdleDone
+	return ResponderIdle{s.Turn()}, s
 }
 
 // ResponderIdle is the responder in state Idle: it receives AwaitIDs, RequestIDs, RequestTxs or Done.
 //
 //p2p:linear
 type ResponderIdle struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderIdleMsg is what can come in Idle: one of
@@ -175,30 +166,21 @@ type ResponderIdleDone struct {
 
 func (*ResponderIdleDone) isResponderIdle() {}
 
-// Recv waits for ever for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgAwaitIDs:
-		a := &s.answers.idleAwaitIDs
-		*a = ResponderIdleAwaitIDs{m, ResponderIDsWait{next, s.answers}}
-		return a, nil
+		return &ResponderIdleAwaitIDs{m, ResponderIDsWait{next}}, nil
 	case *MsgRequestIDs:
-		a := &s.answers.idleRequestIDs
-		*a = ResponderIdleRequestIDs{m, ResponderIDsNow{next, s.answers}}
-		return a, nil
+		return &ResponderIdleRequestIDs{m, ResponderIDsNow{next}}, nil
 	case *MsgRequestTxs:
-		a := &s.answers.idleRequestTxs
-		*a = ResponderIdleRequestTxs{m, ResponderTxs{next, s.answers}}
-		return a, nil
+		return &ResponderIdleRequestTxs{m, ResponderTxs{next}}, nil
 	case *MsgDone:
-		a := &s.answers.idleDone
-		*a = ResponderIdleDone{}
-		return a, nil
+		return &ResponderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -207,42 +189,39 @@ func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
 //
 //p2p:linear
 type ResponderIDsWait struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ReplyIDs sends a ReplyIDs and goes to Idle.
 func (s ResponderIDsWait) ReplyIDs(m *MsgReplyIDs) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // ResponderIDsNow is the responder in state IDsNow: it sends ReplyIDs.
 //
 //p2p:linear
 type ResponderIDsNow struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ReplyIDs sends a ReplyIDs and goes to Idle.
 func (s ResponderIDsNow) ReplyIDs(m *MsgReplyIDs) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // ResponderTxs is the responder in state Txs: it sends ReplyTxs.
 //
 //p2p:linear
 type ResponderTxs struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ReplyTxs sends a ReplyTxs and goes to Idle.
 func (s ResponderTxs) ReplyTxs(m *MsgReplyTxs) (ResponderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next, s.answers}, err
+	return ResponderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -17,9 +17,11 @@ const depthMax = 256
 const (
 	causePromoted = "the encoding is that of an embedded field: give that field a name in a new version, " +
 		"or keep the encoding with the tag `cbor:\"-\"`"
-	causeItem   = "reflection does not call AppendCBOR: give the item MarshalCBOR and UnmarshalCBOR in a new version"
-	causeHidden = "another field has its name: rename one in a new version, or keep the encoding with the tag `cbor:\"-\"`"
-	causeDepth  = "the value is cyclic or nested too deep"
+	causeItem       = "reflection does not call AppendCBOR: give the item MarshalCBOR and UnmarshalCBOR in a new version"
+	causeHidden     = "another field has its name: rename one in a new version, or keep the encoding with the tag `cbor:\"-\"`"
+	causeUnexported = "it is not exported: begin its name with a capital in a new version, or keep the encoding with the tag `cbor:\"-\"`"
+	causeJSON       = "it has the tag `json:\"-\"`, which only reflection heeds: tag it `cbor:\"-\"` to leave it out, or give it a cbor name to send it"
+	causeDepth      = "the value is cyclic or nested too deep"
 )
 
 // loss is a field that would not arrive.
@@ -50,22 +52,23 @@ func CheckType(t reflect.Type) error {
 	return nil
 }
 
-// CheckGenerated returns an error if the method AppendCBOR of v would leave out a part of v.
-func CheckGenerated(v reflect.Value) error {
-	v = reflect.Indirect(v)
-	if !v.IsValid() {
+// CheckValue returns an error if table.AppendBody would leave out a part of v: the error of CheckBody,
+// or one about a field that is set and would not arrive.
+func CheckValue(v any) error {
+	if v == nil {
 		return nil
 	}
-	return walk{generated: true}.beside(v, AppendCBOR).in(v.Type())
-}
-
-// CheckReflected returns an error if chain.Marshal would leave out a part of v.
-func CheckReflected(v reflect.Value) error {
-	v = reflect.Indirect(v)
-	if !v.IsValid() || !mayLose(v.Type(), map[reflect.Type]bool{}) {
+	if known := judge(reflect.TypeOf(v)); known.err != nil || !known.mayLose {
+		return known.err
+	}
+	value := reflect.Indirect(reflect.ValueOf(v))
+	if !value.IsValid() {
 		return nil
 	}
-	return walk{}.value(v).in(v.Type())
+	if _, generated := v.(Generated); generated {
+		return walk{generated: true}.beside(value, AppendCBOR).in(value.Type())
+	}
+	return walk{}.value(value).in(value.Type())
 }
 
 // mayLose reports whether t holds anything that a walk could find, which spares most values the walk.

@@ -47,61 +47,24 @@ func (m *model) code() ([]byte, error) {
 	return format.Source(w.Bytes())
 }
 
-// start is the constructor of a role, and where its answers are kept.
+// start is the constructor of a role.
 func (m *model) start(w *writer, role table.Agency) {
 	r, first := roleName(role), stateType(role, m.Initial)
 	w.line("\n// New%s starts %s/%d as the %s. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The", r, m.Name, m.Version, role)
 	w.line("// state is for the next step; each step gives the state for the one that follows, and makes the one before stale.")
 	w.line("func New%s(ctx context.Context, c p2p.Conn) (%s, *p2p.Session) {", r, first)
 	w.line("s := p2p.NewSession(ctx, sharedTable, table.%s, c)", r)
-	if m.hasArms(role) {
-		w.line("return %s{s.Turn(), new(%s)}, s\n}", first, arms(role))
-		w.line("\n// %s holds what Recv gives, so that it need not be made anew.\ntype %s struct {", arms(role), arms(role))
-		m.eachArm(role, func(s *table.State, spec *table.MessageSpec) {
-			w.line("%s %s", armField(s.Name, spec), armType(role, s.Name, spec))
-		})
-		w.line("}")
-		return
-	}
 	w.line("return %s{s.Turn()}, s\n}", first)
-}
-
-func arms(role table.Agency) string { return role.String() + "Answers" }
-
-func armField(id table.StateID, spec *table.MessageSpec) string {
-	return strings.ToLower(string(id[:1])) + string(id[1:]) + spec.Name
-}
-
-func (m *model) eachArm(role table.Agency, f func(s *table.State, spec *table.MessageSpec)) {
-	for i := range m.States {
-		if s := &m.States[i]; m.chooses(role, s) {
-			for _, spec := range m.sent(s.Name) {
-				f(s, spec)
-			}
-		}
-	}
-}
-
-func (m *model) hasArms(role table.Agency) (has bool) {
-	m.eachArm(role, func(*table.State, *table.MessageSpec) { has = true })
-	return has
 }
 
 // value is the expression of a state that is reached by a turn.
 func (m *model) value(role table.Agency, id table.StateID, turn string) string {
-	if m.hasArms(role) {
-		return fmt.Sprintf("%s{%s, s.answers}", stateType(role, id), turn)
-	}
 	return fmt.Sprintf("%s{%s}", stateType(role, id), turn)
 }
 
 func (m *model) declare(w *writer, role table.Agency, s *table.State, does string) {
 	w.line("\n// %s is the %s in state %s: %s.\n//\n//p2p:linear", stateType(role, s.Name), role, s.Name, does)
-	w.line("type %s struct {\nturn p2p.Turn", stateType(role, s.Name))
-	if m.hasArms(role) {
-		w.line("answers *%s", arms(role))
-	}
-	w.line("}")
+	w.line("type %s struct {\nturn p2p.Turn\n}", stateType(role, s.Name))
 }
 
 // sender is a state in which the role has agency.
@@ -152,7 +115,7 @@ func (m *model) receiver(w *writer, role table.Agency, s *table.State) {
 	for _, spec := range specs {
 		m.arm(w, role, s, spec)
 	}
-	w.line("\n// Recv waits %s for one of its messages. The answer and the message in it are valid until the next one; what the message\n// points to is the caller's to keep.", m.patience(s))
+	w.line("\n// Recv waits %s for one of its messages. The answer and the message in it are the caller's to keep.", m.patience(s))
 	next, typed := "_", "m.(type)" // Go refuses variables that no case needs
 	if slices.ContainsFunc(specs, func(spec *table.MessageSpec) bool { return !m.final(spec.To) }) {
 		next = "next"
@@ -160,7 +123,7 @@ func (m *model) receiver(w *writer, role table.Agency, s *table.State) {
 	if slices.ContainsFunc(specs, func(spec *table.MessageSpec) bool { return !bare(spec) }) {
 		typed = "m := m.(type)"
 	}
-	w.line("func (s %s) Recv() (%sMsg, error) {\nm, %s, err := s.turn.Recv()\nif err != nil {\nreturn nil, err\n}\nswitch %s {", t, t, next, typed)
+	w.line("func (s %s) Recv() (%sMsg, error) {\nm, %s, err := s.turn.Receive()\nif err != nil {\nreturn nil, err\n}\nswitch %s {", t, t, next, typed)
 	for _, spec := range specs {
 		m.recvArm(w, role, s, spec)
 	}
@@ -192,7 +155,7 @@ func (m *model) recvArm(w *writer, role table.Agency, s *table.State, spec *tabl
 	if !m.final(spec.To) {
 		parts = append(parts, m.value(role, spec.To, "next"))
 	}
-	w.line("case *%s:\na := &s.answers.%s\n*a = %s{%s}\nreturn a, nil", m.goType(spec), armField(s.Name, spec), armType(role, s.Name, spec), strings.Join(parts, ", "))
+	w.line("case *%s:\nreturn &%s{%s}, nil", m.goType(spec), armType(role, s.Name, spec), strings.Join(parts, ", "))
 }
 
 // recvOne is Recv of a state in which one message alone can come.
@@ -217,8 +180,8 @@ func (m *model) recvOne(w *writer, role table.Agency, s *table.State, spec *tabl
 	if bare(spec) {
 		got = "_"
 	}
-	w.line("\n// Recv waits %s for a %s, %s. The message is valid until the next one; what it points to is the caller's to keep.\nfunc (s %s) Recv() (%s) {", m.patience(s), spec.Name, leads, stateType(role, s.Name), join(types, "error"))
-	w.line("m, %s, err := s.turn.Recv()\nif err != nil {\nreturn %s\n}", next, join(none, "err"))
+	w.line("\n// Recv waits %s for a %s, %s. The message is the caller's to keep.\nfunc (s %s) Recv() (%s) {", m.patience(s), spec.Name, leads, stateType(role, s.Name), join(types, "error"))
+	w.line("m, %s, err := s.turn.Receive()\nif err != nil {\nreturn %s\n}", next, join(none, "err"))
 	w.line("%s, ok := m.(*%s)\nif !ok {\nreturn %s\n}\nreturn %s\n}", got, m.goType(spec), join(none, "s.turn.Misfit(m)"), join(some, "nil"))
 }
 

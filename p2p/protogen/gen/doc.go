@@ -7,7 +7,7 @@
 // Each role has a type for each state: InitiatorIdle, ResponderIdle. Where the role has agency, the type has a method for each message that it may send
 // there, which gives the state that follows; elsewhere it has Recv. Where one message alone can come, Recv gives the message and the next state; where
 // several can, an interface that only the answers implement, each with its message and its Next. There is no other way to get a state, so what
-// the table does not allow cannot be written down, and an answer that cannot come is no case of the switch.
+// the table does not allow cannot be written down, and an answer that cannot come is no case of the switch. What Recv returns is new, and the caller's to keep.
 //
 // A message that the table pipelines gives its state the method Pipeline: the type that it leads to sends that message ahead while there is Room, receives the
 // answers in order, and leads back once all are there.
@@ -20,7 +20,7 @@
 //
 // # Errors
 //
-// [Files] names what in the table is at fault: what Validate refuses, what Go cannot say, and a field that the code would leave out, such as one beside an embedded chain.Point.
+// [Files] names what in the table is at fault: what Validate refuses, what Go cannot say, and a field that the code would leave out, such as an unexported one, or one beside an embedded chain.Point.
 // table.AppendBody refuses the same for a message that stays with reflection. [Check] gives [ErrOutdated], with the file and its first line
 // that differs: run go generate.
 //
@@ -30,7 +30,7 @@
 // # Limits
 //
 // States and messages must be named like exported Go identifiers, a message's type a pointer to a named struct. A field that is not exported is never
-// sent, so it must say that it is meant: `cbor:"-"`. Generated code ignores json tags. The folder must be named like the package. The grammar describes what
+// sent, so at any depth it must say that this is meant: `cbor:"-"`. A field with the tag `json:"-"` needs a cbor tag too. The folder must be named like the package. The grammar describes what
 // package chain's CBOR makes of a struct; what else encodes itself is shown as any.
 //
 // # Sources

@@ -115,7 +115,8 @@ func TestDrawnTypesAreCurrent(t *testing.T) {
 }
 
 // A message arrives as it was sent, or the generator or its sending refuses it with a field's name.
-// Sending refuses only a value that would not have arrived. The generated code passes gen.Check.
+// Sending refuses only a type with an unexported field, or a value that would not have arrived.
+// The generated code passes gen.Check.
 func TestMessageArrivesOrIsRefused(t *testing.T) {
 	namesField := regexp.MustCompile(`field (\S+\.)?([FSs]\d+|Same|units|Point|Coin|Rate|fee|First)(\.Slot|\.Hash|\.Denom|\.Percent|\.Paid)? of `)
 	cfg, seen := gen.Config{Package: "drawn"}, map[string]int{}

@@ -1,6 +1,7 @@
 package gen
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -13,13 +14,20 @@ import (
 
 // checkCodec refuses a message whose generated encoding would leave out a field. Reflection is no
 // way out: it does not call AppendCBOR, so it would change the bytes of the message's other items.
-// A message that gets no code is checked by table.AppendBody when it is sent.
+// A message that gets no code is checked again by table.AppendBody when it is sent.
 func checkCodec(spec *table.MessageSpec) error {
-	var c codec
-	if bare(spec) || byHand(spec.New()) || !c.structure("m", reflect.TypeOf(spec.New()).Elem()) {
+	if bare(spec) || byHand(spec.New()) {
 		return nil
 	}
-	return c.lost
+	var c codec
+	t := reflect.TypeOf(spec.New()).Elem()
+	switch {
+	case c.structure("m", t):
+		return cmp.Or(c.lost, dropped.CheckMessage(t, true))
+	case ours(t, "AppendTo"):
+		return dropped.CheckMessage(t, false)
+	}
+	return nil // its author's AppendTo may send any field
 }
 
 // checkEmbedded returns an error if t embeds data that flat does not list.

@@ -45,8 +45,8 @@ type (
 	}
 	seenPoint struct {
 		chain.Point
-		sync.Mutex
-		Seen bool `cbor:"-"`
+		sync.Mutex `cbor:"-"`
+		Seen       bool `cbor:"-"`
 	}
 	// ownPayment overrides the encoding that it would inherit.
 	ownPayment[T any] struct {
@@ -85,6 +85,52 @@ func TestGeneratorRefusesToDropField(t *testing.T) {
 		_, err := generateFor(m)
 		require.ErrorContains(t, err, want)
 	}
+}
+
+type (
+	memo struct {
+		_      struct{} `cbor:",toarray"`
+		Amount uint64
+		cached uint64
+	}
+	login struct {
+		_        struct{} `cbor:",toarray"`
+		Password string   `json:"-"`
+	}
+	tagged struct {
+		_      struct{} `cbor:",toarray"`
+		Sent   string   `cbor:"sent" json:"-"`
+		Secret string   `cbor:"-" json:"-"`
+		cached uint64   `cbor:"-"`
+	}
+	notedPoint struct {
+		chain.Point
+		note string
+	}
+	notedEnd struct {
+		table.Empty
+		note string
+	}
+	taggeds struct{ listOf[tagged] }
+)
+
+func (*notedEnd) Tag() byte { return 0 }
+
+func TestGeneratorRefusesFieldThatIsNotTagged(t *testing.T) {
+	for want, m := range map[string]table.Message{
+		"field List[].cached of":   &listOf[memo]{List: []memo{{cached: 1}}},
+		"field List[][].cached of": new(listOf[[]*memo]),
+		"field List[].Password of": new(listOf[login]),
+		"field List[].note of":     &listOf[notedPoint]{List: []notedPoint{{note: "lost"}}},
+		"field note of":            &notedEnd{note: "lost"},
+	} {
+		_, err := generateFor(m)
+		require.ErrorContains(t, err, want)
+	}
+	code, err := generateFor(&taggeds{listOf[tagged]{List: []tagged{{cached: 1}}}})
+	require.NoError(t, err)
+	require.Contains(t, code, ".Sent")
+	require.NotContains(t, code, ".Secret")
 }
 
 // Such a message must keep its code, since reflection would send the coins in other bytes.

@@ -58,14 +58,13 @@ func Write(dir string, files []File) error {
 }
 
 // Check is nil if the folder holds just these files, as they are: what a package with generated code tests. The error names the first line that differs.
-// Code that was generated from the same table before encoders checked strings and lists also passes.
 func Check(dir string, files []File) error {
 	for _, f := range files {
 		have, err := os.ReadFile(filepath.Join(dir, f.Name))
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrOutdated, err)
 		}
-		if !bytes.Equal(have, f.Data) && !bytes.Equal(have, withoutChecks(f.Data)) {
+		if !bytes.Equal(have, f.Data) {
 			return fmt.Errorf("%w: %s, line %d", ErrOutdated, f.Name, firstDifference(have, f.Data))
 		}
 	}

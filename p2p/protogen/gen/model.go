@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/synodkit/synod/p2p/internal/dropped"
 	"github.com/synodkit/synod/p2p/table"
 )
 
@@ -55,11 +56,11 @@ func (m *model) checkNames() error {
 		if !exported(spec.Name) {
 			return fmt.Errorf("message %q: the name does not begin with a capital, or is not an identifier", spec.Name)
 		}
-		if f := unsent(t.Elem()); f != "" {
-			return fmt.Errorf("message %s: field %s would not be sent: begin its name with a capital, or tag it `cbor:\"-\"`", spec.Name, f)
-		}
 		if f := besideInherited(t.Elem()); f != "" {
 			return fmt.Errorf("message %s: field %s would not be sent, since AppendTo is that of an embedded field: give that field a name", spec.Name, f)
+		}
+		if err := dropped.CheckBeside(t.Elem(), dropped.AppendTo); err != nil {
+			return fmt.Errorf("message %s: %w", spec.Name, err)
 		}
 		if m.local(t.Elem()) {
 			if err := checkCodec(spec); err != nil {
@@ -80,17 +81,6 @@ func (m *model) checkNames() error {
 		}
 	}
 	return nil
-}
-
-// unsent names a field that an encoding of ours would leave out without a word, or is empty.
-func unsent(t reflect.Type) string {
-	for i := range t.NumField() {
-		f := t.Field(i)
-		if !f.IsExported() && !f.Anonymous && f.Name != "_" && f.Tag.Get("cbor") != "-" && ours(t, "AppendTo") {
-			return f.Name
-		}
-	}
-	return ""
 }
 
 func (m *model) takeState(role table.Agency, s *table.State, take func(name, what string) error) error {

@@ -3,7 +3,6 @@ package gen
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"strings"
 )
 
@@ -37,9 +36,4 @@ func checkImports(code []byte) (lines string) {
 		lines += "\"unicode/utf8\"\n"
 	}
 	return lines
-}
-
-// withoutChecks returns formatted code as it was generated before encoders had checks.
-func withoutChecks(code []byte) []byte {
-	return regexp.MustCompile(`(?m)^\t"(fmt|unicode/utf8)"\n|^\t+if .*\n\t+return b, fmt\.Errorf\(.*\n\t+}\n`).ReplaceAll(code, nil)
 }

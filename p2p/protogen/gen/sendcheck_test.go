@@ -1,15 +1,12 @@
 package gen_test
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/p2p/protogen/gen"
 	"github.com/synodkit/synod/p2p/protogen/gen/testdata/kinds"
 )
 
@@ -35,22 +32,4 @@ func TestEncoderRefusesWhatDecoderWould(t *testing.T) {
 	body, err := largest.AppendTo(nil)
 	require.NoError(t, err)
 	require.NoError(t, new(kinds.Kinds).ParseFrom(body))
-}
-
-func TestCheckAcceptsReleasedCode(t *testing.T) {
-	files, err := gen.Files(kinds.Protocol(), gen.Config{Package: "kinds"})
-	require.NoError(t, err)
-	current, err := os.ReadFile(filepath.Join("testdata/kinds", gen.CodeFile))
-	require.NoError(t, err)
-	require.Equal(t, string(current), string(files[0].Data))
-
-	released, err := os.ReadFile("testdata/kinds_released.txt")
-	require.NoError(t, err)
-	check := func(code string) error {
-		dir := t.TempDir()
-		require.NoError(t, gen.Write(dir, []gen.File{{Name: gen.CodeFile, Data: []byte(code)}, files[1]}))
-		return gen.Check(dir, files)
-	}
-	require.NoError(t, check(string(released)))
-	require.ErrorIs(t, check(strings.ReplaceAll(string(released), "m.Word", "m.Name")), gen.ErrOutdated)
 }

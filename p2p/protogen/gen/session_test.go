@@ -204,8 +204,8 @@ func TestStaleStates(t *testing.T) {
 	}
 }
 
-// What Recv gives is made once a session: an exchange with a choice of answers, of which none has a field, allocates nothing.
-func TestAnswersAreNotMadeAnew(t *testing.T) {
+// Each answer is new, and a message without fields costs nothing more.
+func TestAnswerIsTheOnlyAllocation(t *testing.T) {
 	frame := p2ptest.FrameOf(&shapes.No{})
 	open, _ := shapes.NewInitiator(context.Background(), p2p.Conn{Stream: &answering{answer: frame}})
 	allocs := testing.AllocsPerRun(200, func() {
@@ -213,5 +213,5 @@ func TestAnswersAreNotMadeAnew(t *testing.T) {
 		require.NoError(t, err)
 		open = next
 	})
-	require.Zero(t, allocs)
+	require.EqualValues(t, 1, allocs)
 }

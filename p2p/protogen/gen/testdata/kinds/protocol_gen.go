@@ -57,23 +57,14 @@ func (s InitiatorOpen) Odd(m *Odd) error {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderOpen, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderOpen{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	openKinds  ResponderOpenKinds
-	openHeader ResponderOpenHeader
-	openBlock  ResponderOpenBlock
-	openOdd    ResponderOpenOdd
+	return ResponderOpen{s.Turn()}, s
 }
 
 // ResponderOpen is the responder in state Open: it receives Kinds, Header, Block or Odd.
 //
 //p2p:linear
 type ResponderOpen struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderOpenMsg is what can come in Open: one of
@@ -114,30 +105,21 @@ type ResponderOpenOdd struct {
 
 func (*ResponderOpenOdd) isResponderOpen() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderOpen) Recv() (ResponderOpenMsg, error) {
-	m, _, err := s.turn.Recv()
+	m, _, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *Kinds:
-		a := &s.answers.openKinds
-		*a = ResponderOpenKinds{m}
-		return a, nil
+		return &ResponderOpenKinds{m}, nil
 	case *Header:
-		a := &s.answers.openHeader
-		*a = ResponderOpenHeader{m}
-		return a, nil
+		return &ResponderOpenHeader{m}, nil
 	case *Block:
-		a := &s.answers.openBlock
-		*a = ResponderOpenBlock{m}
-		return a, nil
+		return &ResponderOpenBlock{m}, nil
 	case *Odd:
-		a := &s.answers.openOdd
-		*a = ResponderOpenOdd{m}
-		return a, nil
+		return &ResponderOpenOdd{m}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }

@@ -20,77 +20,62 @@ var sharedTable = Shapes()
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorOpen, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorOpen{s.Turn(), new(initiatorAnswers)}, s
-}
-
-// initiatorAnswers holds what Recv gives, so that it need not be made anew.
-type initiatorAnswers struct {
-	choiceYes       InitiatorChoiceYes
-	choiceNo        InitiatorChoiceNo
-	choiceNever     InitiatorChoiceNever
-	choiceGone      InitiatorChoiceGone
-	coinHeads       InitiatorCoinHeads
-	coinTails       InitiatorCoinTails
-	verdictGuilty   InitiatorVerdictGuilty
-	verdictInnocent InitiatorVerdictInnocent
-	doomFire        InitiatorDoomFire
-	doomIce         InitiatorDoomIce
+	return InitiatorOpen{s.Turn()}, s
 }
 
 // InitiatorOpen is the initiator in state Open: it sends Ping, Hello, Ask, Last, Bow, Toss, Plead, Dare, Quit or Throw.
 //
 //p2p:linear
 type InitiatorOpen struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // Ping sends a Ping and goes to Pinging.
 func (s InitiatorOpen) Ping(m *keepalive.MsgPing) (InitiatorPinging, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorPinging{next, s.answers}, err
+	return InitiatorPinging{next}, err
 }
 
 // Hello sends a Hello and goes to Greeting.
 func (s InitiatorOpen) Hello(m *Hello) (InitiatorGreeting, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorGreeting{next, s.answers}, err
+	return InitiatorGreeting{next}, err
 }
 
 // Ask sends a Ask and goes to Choice.
 func (s InitiatorOpen) Ask() (InitiatorChoice, error) {
 	next, err := s.turn.Send(new(Ask))
-	return InitiatorChoice{next, s.answers}, err
+	return InitiatorChoice{next}, err
 }
 
 // Last sends a Last and goes to Parting.
 func (s InitiatorOpen) Last(m *Last) (InitiatorParting, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorParting{next, s.answers}, err
+	return InitiatorParting{next}, err
 }
 
 // Bow sends a Bow and goes to Bowing.
 func (s InitiatorOpen) Bow() (InitiatorBowing, error) {
 	next, err := s.turn.Send(new(Bow))
-	return InitiatorBowing{next, s.answers}, err
+	return InitiatorBowing{next}, err
 }
 
 // Toss sends a Toss and goes to Coin.
 func (s InitiatorOpen) Toss() (InitiatorCoin, error) {
 	next, err := s.turn.Send(new(Toss))
-	return InitiatorCoin{next, s.answers}, err
+	return InitiatorCoin{next}, err
 }
 
 // Plead sends a Plead and goes to Verdict.
 func (s InitiatorOpen) Plead(m *Plead) (InitiatorVerdict, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorVerdict{next, s.answers}, err
+	return InitiatorVerdict{next}, err
 }
 
 // Dare sends a Dare and goes to Doom.
 func (s InitiatorOpen) Dare() (InitiatorDoom, error) {
 	next, err := s.turn.Send(new(Dare))
-	return InitiatorDoom{next, s.answers}, err
+	return InitiatorDoom{next}, err
 }
 
 // Quit sends a Quit, and nothing can follow.
@@ -109,13 +94,12 @@ func (s InitiatorOpen) Throw(m *Throw) error {
 //
 //p2p:linear
 type InitiatorGreeting struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
-// Recv waits up to 1m0s for a Welcome, which leads to Open. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits up to 1m0s for a Welcome, which leads to Open. The message is the caller's to keep.
 func (s InitiatorGreeting) Recv() (InitiatorOpen, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return InitiatorOpen{}, err
 	}
@@ -123,15 +107,14 @@ func (s InitiatorGreeting) Recv() (InitiatorOpen, error) {
 	if !ok {
 		return InitiatorOpen{}, s.turn.Misfit(m)
 	}
-	return InitiatorOpen{next, s.answers}, nil
+	return InitiatorOpen{next}, nil
 }
 
 // InitiatorChoice is the initiator in state Choice: it receives Yes, No, Never or Gone.
 //
 //p2p:linear
 type InitiatorChoice struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorChoiceMsg is what can come in Choice: one of
@@ -172,30 +155,21 @@ type InitiatorChoiceGone struct {
 
 func (*InitiatorChoiceGone) isInitiatorChoice() {}
 
-// Recv waits 1m0s to 2m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits 1m0s to 2m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorChoice) Recv() (InitiatorChoiceMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *Yes:
-		a := &s.answers.choiceYes
-		*a = InitiatorChoiceYes{m, InitiatorOpen{next, s.answers}}
-		return a, nil
+		return &InitiatorChoiceYes{m, InitiatorOpen{next}}, nil
 	case *No:
-		a := &s.answers.choiceNo
-		*a = InitiatorChoiceNo{InitiatorOpen{next, s.answers}}
-		return a, nil
+		return &InitiatorChoiceNo{InitiatorOpen{next}}, nil
 	case *Never:
-		a := &s.answers.choiceNever
-		*a = InitiatorChoiceNever{m}
-		return a, nil
+		return &InitiatorChoiceNever{m}, nil
 	case *Gone:
-		a := &s.answers.choiceGone
-		*a = InitiatorChoiceGone{}
-		return a, nil
+		return &InitiatorChoiceGone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -204,13 +178,12 @@ func (s InitiatorChoice) Recv() (InitiatorChoiceMsg, error) {
 //
 //p2p:linear
 type InitiatorParting struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
-// Recv waits for ever for a Farewell, and nothing can follow. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits for ever for a Farewell, and nothing can follow. The message is the caller's to keep.
 func (s InitiatorParting) Recv() (*Farewell, error) {
-	m, _, err := s.turn.Recv()
+	m, _, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
@@ -225,13 +198,12 @@ func (s InitiatorParting) Recv() (*Farewell, error) {
 //
 //p2p:linear
 type InitiatorBowing struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
-// Recv waits up to 1m0s for a Bowed, and nothing can follow. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits up to 1m0s for a Bowed, and nothing can follow. The message is the caller's to keep.
 func (s InitiatorBowing) Recv() error {
-	m, _, err := s.turn.Recv()
+	m, _, err := s.turn.Receive()
 	if err != nil {
 		return err
 	}
@@ -246,13 +218,12 @@ func (s InitiatorBowing) Recv() error {
 //
 //p2p:linear
 type InitiatorPinging struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
-// Recv waits up to 1m0s for a Pong, which leads to Open. The message is valid until the next one; what it points to is the caller's to keep.
+// Recv waits up to 1m0s for a Pong, which leads to Open. The message is the caller's to keep.
 func (s InitiatorPinging) Recv() (*keepalive.MsgPong, InitiatorOpen, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, InitiatorOpen{}, err
 	}
@@ -260,15 +231,14 @@ func (s InitiatorPinging) Recv() (*keepalive.MsgPong, InitiatorOpen, error) {
 	if !ok {
 		return nil, InitiatorOpen{}, s.turn.Misfit(m)
 	}
-	return got, InitiatorOpen{next, s.answers}, nil
+	return got, InitiatorOpen{next}, nil
 }
 
 // InitiatorCoin is the initiator in state Coin: it receives Heads or Tails.
 //
 //p2p:linear
 type InitiatorCoin struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorCoinMsg is what can come in Coin: one of
@@ -292,22 +262,17 @@ type InitiatorCoinTails struct {
 
 func (*InitiatorCoinTails) isInitiatorCoin() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorCoin) Recv() (InitiatorCoinMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m.(type) {
 	case *Heads:
-		a := &s.answers.coinHeads
-		*a = InitiatorCoinHeads{InitiatorOpen{next, s.answers}}
-		return a, nil
+		return &InitiatorCoinHeads{InitiatorOpen{next}}, nil
 	case *Tails:
-		a := &s.answers.coinTails
-		*a = InitiatorCoinTails{}
-		return a, nil
+		return &InitiatorCoinTails{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -316,8 +281,7 @@ func (s InitiatorCoin) Recv() (InitiatorCoinMsg, error) {
 //
 //p2p:linear
 type InitiatorVerdict struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorVerdictMsg is what can come in Verdict: one of
@@ -341,22 +305,17 @@ type InitiatorVerdictInnocent struct {
 
 func (*InitiatorVerdictInnocent) isInitiatorVerdict() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorVerdict) Recv() (InitiatorVerdictMsg, error) {
-	m, _, err := s.turn.Recv()
+	m, _, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *Guilty:
-		a := &s.answers.verdictGuilty
-		*a = InitiatorVerdictGuilty{m}
-		return a, nil
+		return &InitiatorVerdictGuilty{m}, nil
 	case *Innocent:
-		a := &s.answers.verdictInnocent
-		*a = InitiatorVerdictInnocent{}
-		return a, nil
+		return &InitiatorVerdictInnocent{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -365,8 +324,7 @@ func (s InitiatorVerdict) Recv() (InitiatorVerdictMsg, error) {
 //
 //p2p:linear
 type InitiatorDoom struct {
-	turn    p2p.Turn
-	answers *initiatorAnswers
+	turn p2p.Turn
 }
 
 // InitiatorDoomMsg is what can come in Doom: one of
@@ -389,22 +347,17 @@ type InitiatorDoomIce struct {
 
 func (*InitiatorDoomIce) isInitiatorDoom() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s InitiatorDoom) Recv() (InitiatorDoomMsg, error) {
-	m, _, err := s.turn.Recv()
+	m, _, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m.(type) {
 	case *Fire:
-		a := &s.answers.doomFire
-		*a = InitiatorDoomFire{}
-		return a, nil
+		return &InitiatorDoomFire{}, nil
 	case *Ice:
-		a := &s.answers.doomIce
-		*a = InitiatorDoomIce{}
-		return a, nil
+		return &InitiatorDoomIce{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -413,29 +366,14 @@ func (s InitiatorDoom) Recv() (InitiatorDoomMsg, error) {
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
 func NewResponder(ctx context.Context, c p2p.Conn) (ResponderOpen, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderOpen{s.Turn(), new(responderAnswers)}, s
-}
-
-// responderAnswers holds what Recv gives, so that it need not be made anew.
-type responderAnswers struct {
-	openPing  ResponderOpenPing
-	openHello ResponderOpenHello
-	openAsk   ResponderOpenAsk
-	openLast  ResponderOpenLast
-	openBow   ResponderOpenBow
-	openToss  ResponderOpenToss
-	openPlead ResponderOpenPlead
-	openDare  ResponderOpenDare
-	openQuit  ResponderOpenQuit
-	openThrow ResponderOpenThrow
+	return ResponderOpen{s.Turn()}, s
 }
 
 // ResponderOpen is the responder in state Open: it receives Ping, Hello, Ask, Last, Bow, Toss, Plead, Dare, Quit or Throw.
 //
 //p2p:linear
 type ResponderOpen struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // ResponderOpenMsg is what can come in Open: one of
@@ -527,54 +465,33 @@ type ResponderOpenThrow struct {
 
 func (*ResponderOpenThrow) isResponderOpen() {}
 
-// Recv waits up to 1m0s for one of its messages. The answer and the message in it are valid until the next one; what the message
-// points to is the caller's to keep.
+// Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
 func (s ResponderOpen) Recv() (ResponderOpenMsg, error) {
-	m, next, err := s.turn.Recv()
+	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *keepalive.MsgPing:
-		a := &s.answers.openPing
-		*a = ResponderOpenPing{m, ResponderPinging{next, s.answers}}
-		return a, nil
+		return &ResponderOpenPing{m, ResponderPinging{next}}, nil
 	case *Hello:
-		a := &s.answers.openHello
-		*a = ResponderOpenHello{m, ResponderGreeting{next, s.answers}}
-		return a, nil
+		return &ResponderOpenHello{m, ResponderGreeting{next}}, nil
 	case *Ask:
-		a := &s.answers.openAsk
-		*a = ResponderOpenAsk{ResponderChoice{next, s.answers}}
-		return a, nil
+		return &ResponderOpenAsk{ResponderChoice{next}}, nil
 	case *Last:
-		a := &s.answers.openLast
-		*a = ResponderOpenLast{m, ResponderParting{next, s.answers}}
-		return a, nil
+		return &ResponderOpenLast{m, ResponderParting{next}}, nil
 	case *Bow:
-		a := &s.answers.openBow
-		*a = ResponderOpenBow{ResponderBowing{next, s.answers}}
-		return a, nil
+		return &ResponderOpenBow{ResponderBowing{next}}, nil
 	case *Toss:
-		a := &s.answers.openToss
-		*a = ResponderOpenToss{ResponderCoin{next, s.answers}}
-		return a, nil
+		return &ResponderOpenToss{ResponderCoin{next}}, nil
 	case *Plead:
-		a := &s.answers.openPlead
-		*a = ResponderOpenPlead{m, ResponderVerdict{next, s.answers}}
-		return a, nil
+		return &ResponderOpenPlead{m, ResponderVerdict{next}}, nil
 	case *Dare:
-		a := &s.answers.openDare
-		*a = ResponderOpenDare{ResponderDoom{next, s.answers}}
-		return a, nil
+		return &ResponderOpenDare{ResponderDoom{next}}, nil
 	case *Quit:
-		a := &s.answers.openQuit
-		*a = ResponderOpenQuit{}
-		return a, nil
+		return &ResponderOpenQuit{}, nil
 	case *Throw:
-		a := &s.answers.openThrow
-		*a = ResponderOpenThrow{m}
-		return a, nil
+		return &ResponderOpenThrow{m}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
@@ -583,34 +500,32 @@ func (s ResponderOpen) Recv() (ResponderOpenMsg, error) {
 //
 //p2p:linear
 type ResponderGreeting struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Welcome sends a Welcome and goes to Open.
 func (s ResponderGreeting) Welcome() (ResponderOpen, error) {
 	next, err := s.turn.Send(new(Welcome))
-	return ResponderOpen{next, s.answers}, err
+	return ResponderOpen{next}, err
 }
 
 // ResponderChoice is the responder in state Choice: it sends Yes, No, Never or Gone.
 //
 //p2p:linear
 type ResponderChoice struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Yes sends a Yes and goes to Open.
 func (s ResponderChoice) Yes(m *Yes) (ResponderOpen, error) {
 	next, err := s.turn.Send(m)
-	return ResponderOpen{next, s.answers}, err
+	return ResponderOpen{next}, err
 }
 
 // No sends a No and goes to Open.
 func (s ResponderChoice) No() (ResponderOpen, error) {
 	next, err := s.turn.Send(new(No))
-	return ResponderOpen{next, s.answers}, err
+	return ResponderOpen{next}, err
 }
 
 // Never sends a Never, and nothing can follow.
@@ -629,8 +544,7 @@ func (s ResponderChoice) Gone() error {
 //
 //p2p:linear
 type ResponderParting struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Farewell sends a Farewell, and nothing can follow.
@@ -643,8 +557,7 @@ func (s ResponderParting) Farewell(m *Farewell) error {
 //
 //p2p:linear
 type ResponderBowing struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Bowed sends a Bowed, and nothing can follow.
@@ -657,28 +570,26 @@ func (s ResponderBowing) Bowed() error {
 //
 //p2p:linear
 type ResponderPinging struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Pong sends a Pong and goes to Open.
 func (s ResponderPinging) Pong(m *keepalive.MsgPong) (ResponderOpen, error) {
 	next, err := s.turn.Send(m)
-	return ResponderOpen{next, s.answers}, err
+	return ResponderOpen{next}, err
 }
 
 // ResponderCoin is the responder in state Coin: it sends Heads or Tails.
 //
 //p2p:linear
 type ResponderCoin struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Heads sends a Heads and goes to Open.
 func (s ResponderCoin) Heads() (ResponderOpen, error) {
 	next, err := s.turn.Send(new(Heads))
-	return ResponderOpen{next, s.answers}, err
+	return ResponderOpen{next}, err
 }
 
 // Tails sends a Tails, and nothing can follow.
@@ -691,8 +602,7 @@ func (s ResponderCoin) Tails() error {
 //
 //p2p:linear
 type ResponderVerdict struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Guilty sends a Guilty, and nothing can follow.
@@ -711,8 +621,7 @@ func (s ResponderVerdict) Innocent() error {
 //
 //p2p:linear
 type ResponderDoom struct {
-	turn    p2p.Turn
-	answers *responderAnswers
+	turn p2p.Turn
 }
 
 // Fire sends a Fire, and nothing can follow.

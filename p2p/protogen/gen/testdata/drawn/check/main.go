@@ -8,6 +8,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/p2p/protogen/gen"
@@ -38,7 +39,7 @@ func main() {
 func outcome(sent, received table.Message) string {
 	body, err := sent.AppendTo(nil)
 	switch {
-	case err != nil && arrivesUnchecked(sent, received):
+	case err != nil && !refusesType(sent) && arrivesUnchecked(sent, received):
 		return fmt.Sprint("is refused needlessly: ", err)
 	case err != nil:
 		return fmt.Sprint("refused: ", err)
@@ -50,6 +51,12 @@ func outcome(sent, received table.Message) string {
 		return fmt.Sprintf("was sent as %+v, and came as %+v", sent, received)
 	}
 	return "arrived"
+}
+
+// refusesType reports whether the message is refused for a Coin that reflection would encode, whatever its units.
+func refusesType(m table.Message) bool {
+	_, err := reflect.New(reflect.TypeOf(m).Elem()).Interface().(table.Message).AppendTo(nil)
+	return err != nil && strings.Contains(err.Error(), ".units of ")
 }
 
 // arrivesUnchecked reports whether the message would arrive whole if table.AppendBody refused nothing.
