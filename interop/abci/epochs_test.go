@@ -2,7 +2,6 @@ package abci
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 

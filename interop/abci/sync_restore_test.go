@@ -97,19 +97,18 @@ func TestEmptyOrPaddedHistoryIsRefused(t *testing.T) {
 		offered.proven = true
 		clear(s.spent)
 		s.ask = func(_ context.Context, peer p2p.PeerID, _ syncRequest) ([]byte, error) { return byPeer[peer], nil }
-		return errorOf(s.fetchEpochPage(ctx, offered, 0, history[1], map[p2p.PeerID]bool{"peer0": true}))
+		return errorOf(s.fetchEpochPage(ctx, offered, 0, history[1]))
 	}
-	require.NoError(t, fetch(blocks.Encode(history[:1])))
-	require.ErrorIs(t, fetch(blocks.Encode(history[:0])), ErrSnapshot)
-	require.ErrorIs(t, fetch(blocks.Encode(history[1:]), []byte("garbage")), ErrSnapshot)
+	page := func(changes ...blocks.EpochChange) []byte { return blocks.Encode(changes) }
+	change, forged := history[0].ChangeFrom(history[1].Validators), history[1].ChangeFrom(history[1].Validators)
+	require.NoError(t, fetch(page(change)))
+	require.ErrorIs(t, fetch(page()), ErrSnapshot)
+	require.ErrorIs(t, fetch(page(forged), []byte("garbage")), ErrSnapshot)
 	require.ErrorContains(t, reports.take(), "no validator sets in 7 bytes")
+	require.NoError(t, fetch(page(forged), page(change)), "the next peer is asked")
 
-	change := history[0].ChangeFrom(history[1].Validators)
-	s.ask = answering(blocks.Encode([]blocks.EpochChange{change}))
-	require.Len(t, s.fetchEpochChanges(ctx, "peer", 0, history[1]), 1)
 	change.Updates = append(change.Updates, make([]blocks.Validator, 2*consensus.MembersMax)...) // they remove nobody
-	s.ask = answering(blocks.Encode([]blocks.EpochChange{change}))
-	require.Empty(t, s.fetchEpochChanges(ctx, "peer", 0, history[1]))
+	require.ErrorContains(t, errorOf(verifyEpochChanges(page(change), history[1])), "updates, limit is")
 
 	for _, raw := range [][]byte{blocks.Encode([]blocks.DatedBlock{}), []byte("garbage")} {
 		require.ErrorContains(t, errorOf(datesBefore(blocks.DatedBlock{}, raw)), "no dates")
