@@ -22,7 +22,10 @@ type Network interface {
 	// Open makes a new stream on the existing connection; it never dials (an error that wraps ErrGone if there is none).
 	// protocol is the full identifier, table.Protocol.ID.
 	Open(ctx context.Context, peer PeerID, protocol string) (Stream, error)
-	// Accept waits for the next inbound stream. The hand-over is bounded: what does not fit is reset, newest first.
+	// Handle makes Accept return the streams of further protocols, for as long as the network lives. It
+	// skips those that the network handles already. mesh.Run calls it for the sessions that it serves.
+	Handle(protocols []string) error
+	// Accept waits for the next inbound stream. The hand-over is bounded: what does not fit is reset with CodeLimit, newest first.
 	Accept(ctx context.Context) (Incoming, error)
 	// Disconnect closes the connection, if any; every stream of it is then gone at both ends. It does not block.
 	// A transport that shares its connections with other protocols resets only its own streams.

@@ -46,8 +46,10 @@ type Prober interface {
 // Code says to the peer why a stream or a connection was ended by force. It arrives at best effort.
 type Code uint32
 
-// The codes that sessions use. Other values are free for transports; 0 says nothing.
+// The codes that sessions and transports share. Other values are free for transports; 0 says nothing.
 const (
+	CodeNoProtocol Code = 0x1001 // we do not serve the stream's protocol; see ErrProtocol
+	CodeLimit      Code = 0x1002 // we have no room for the stream or the connection now
 	CodeViolation  Code = 0x1004 // the peer broke the protocol
 	CodeSupplanted Code = 0x1005 // a newer session of the same peer and protocol has taken over
 	CodeShutdown   Code = 0x1007 // we are ending, through no fault of the peer
@@ -56,6 +58,10 @@ const (
 // String is the code's name, or its number.
 func (c Code) String() string {
 	switch c {
+	case CodeNoProtocol:
+		return "no such protocol"
+	case CodeLimit:
+		return "limit reached"
 	case CodeViolation:
 		return "violation"
 	case CodeSupplanted:

@@ -16,9 +16,10 @@ import (
 	"github.com/synodkit/synod/p2p"
 )
 
-// Config says what a Network offers and whom it refuses. Only Protocols has no default.
+// Config says what a Network offers and whom it refuses. The zero value is ready.
 type Config struct {
-	// Protocols are the full identifiers ("/synod/chainsync/1") of the inbound streams that Accept gives out.
+	// Protocols are the full identifiers ("/synod/chainsync/1") of the inbound streams that Accept gives out from
+	// the start. [Network.Handle] adds others, so a program that serves with mesh.Run needs none here.
 	Protocols []string
 	// QueueMax bounds the inbound streams that wait for Accept; 0 is 256.
 	QueueMax int

@@ -100,7 +100,7 @@
 //
 // # Limits
 //
-// Inbound streams that wait for Accept: Config.QueueMax in all and Config.QueuePeerMax a peer; one more is reset with 0x1002
+// Inbound streams that wait for Accept: Config.QueueMax in all and Config.QueuePeerMax a peer; one more is reset with p2p.CodeLimit
 // and counted ([Network.Dropped]). Streams of one connection that have ended and are not yet freed: with more than 8, Open waits and Accept
 // passes that connection over, so that opening and resetting in a loop does not run into the limit on streams. Tasks: one a
 // connection, one a stream that is being opened or watched by a pump, one a probe under way (at most one a connection), one a Network. NewHost's resource manager bounds connections

@@ -76,12 +76,8 @@ func (e *GoneError) Unwrap() []error {
 	return []error{p2p.ErrGone, e.Err}
 }
 
-// Codes of libp2p's registry that are not p2p's.
-const (
-	codeNoProtocol p2p.Code = 0x1001
-	codeLimit      p2p.Code = 0x1002
-	codeGated      p2p.Code = 0x1008
-)
+// codeGated is a code of libp2p's registry that p2p does not name.
+const codeGated p2p.Code = 0x1008
 
 // libp2p numbers the same reasons 0x1001..0x1009 for streams and 0x1000..0x1008 for connections.
 func connCode(c p2p.Code) network.ConnErrorCode {

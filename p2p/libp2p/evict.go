@@ -37,7 +37,7 @@ func (n *Network) makeRoom(fresh *link) {
 			if len(links) == 0 {
 				return
 			}
-			n.Disconnect(leastWanted(links, wanted).peer, codeLimit)
+			n.Disconnect(leastWanted(links, wanted).peer, p2p.CodeLimit)
 		}
 	}
 	if subnet := n.reserve.subnetOf(ipOf(fresh.conn.RemoteMultiaddr())); subnet.IsValid() {

@@ -101,11 +101,11 @@ func (n *Network) handle(raw network.Stream) {
 		return
 	}
 	if !n.inbox.put(&arrival{s, string(raw.Protocol())}, n.needs(l.peer)) {
-		s.Reset(codeLimit)
+		s.Reset(p2p.CodeLimit)
 	}
 }
 
-// Accept waits for the next inbound stream of one of Config.Protocols.
+// Accept waits for the next inbound stream of a protocol that Config.Protocols lists or Handle has added.
 func (n *Network) Accept(ctx context.Context) (p2p.Incoming, error) {
 	a, err := stm.Atomically(ctx, n.inbox.take)
 	if err != nil {

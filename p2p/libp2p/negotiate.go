@@ -62,7 +62,7 @@ func (s *stream) ioError(err error) error {
 	if !s.proposed.Load() || !errors.As(err, &reset) {
 		return err
 	}
-	if reset.Code == codeNoProtocol || reset.Code == 0 && s.unlisted() {
+	if reset.Code == p2p.CodeNoProtocol || reset.Code == 0 && s.unlisted() {
 		return fmt.Errorf("%w: %s: %w", ErrProtocol, s.raw.Protocol(), err)
 	}
 	return err

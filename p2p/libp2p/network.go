@@ -2,7 +2,6 @@ package libp2p
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/rejoin"
@@ -32,6 +30,8 @@ type Network struct {
 	reserve  *reserve   // nil unless the host is of NewHost
 	evicting sync.Mutex // for makeRoom
 
+	handlers handlers
+
 	parked *parked
 	rejoinHook
 }
@@ -42,17 +42,11 @@ var (
 )
 
 // Bind makes h a network for as long as s lives. It may have connections already. Two Networks may share a host if
-// their protocols differ. If a protocol already has a handler, Bind replaces it, as the host's
-// SetStreamHandler does; with Config.Ownership set it returns an error instead.
+// their protocols differ. Bind passes Config.Protocols to [Network.Handle].
 func Bind(s *registry.Scope, h host.Host, cfg Config) (*Network, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
-	}
-	for _, p := range h.Mux().Protocols() {
-		if cfg.Ownership != 0 && slices.Contains(cfg.Protocols, string(p)) {
-			return nil, fmt.Errorf("libp2p: Config.Protocols: the host already has a handler for %s", p)
-		}
 	}
 	n := &Network{
 		host: h, cfg: cfg, tasks: newTasks(), inbox: newInbox(cfg),
@@ -67,23 +61,22 @@ func Bind(s *registry.Scope, h host.Host, cfg Config) (*Network, error) {
 	if own, ok := h.(*ownHost); ok && cfg.Ownership != SharedHost {
 		h = own.BasicHost // our handlers do not make it a shared host
 	}
+	n.handlers.host = h
 	notify := &network.NotifyBundle{
 		ConnectedF:    func(_ network.Network, c network.Conn) { n.add(c) },
 		DisconnectedF: func(_ network.Network, c network.Conn) { n.remove(c) },
 	}
 	_, err = registry.Acquire(s, "libp2p handlers", func(context.Context) (*Network, error) {
-		h.Network().Notify(notify)
-		for _, p := range cfg.Protocols {
-			h.SetStreamHandler(protocol.ID(p), n.handle)
+		if err := n.Handle(cfg.Protocols); err != nil {
+			return nil, err
 		}
+		h.Network().Notify(notify)
 		for _, c := range h.Network().Conns() {
 			n.add(c)
 		}
 		return n, nil
 	}, func(context.Context, *Network) error {
-		for _, p := range cfg.Protocols {
-			h.RemoveStreamHandler(protocol.ID(p))
-		}
+		n.handlers.close()
 		h.Network().StopNotify(notify)
 		n.shutdown()
 		return nil

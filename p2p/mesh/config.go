@@ -24,7 +24,8 @@ type Session struct {
 	ServeMax int
 }
 
-// Protocols returns the IDs that a network must accept to serve the sessions.
+// Protocols returns the IDs that a network must accept to serve the sessions. [Run] passes them to the
+// network's Handle.
 func Protocols(sessions []Session) []string {
 	var ids []string
 	for _, session := range sessions {

@@ -13,18 +13,23 @@ import (
 // Serve accepts streams like [Accept], and runs a task for each. route returns that task, or nil to
 // refuse the stream, and must not wait. A peer has one task per protocol: a new one cancels the old,
 // since the peer may have restarted, and waits for its end. A stream is reset when its task returns.
-// The task's error is ignored unless it reports a panic or Goexit.
+// The task's error is ignored unless it reports a panic or Goexit. Unlike [Run], Serve does not know the
+// protocols, so pass them to the network's Handle first.
 func Serve(ctx context.Context, network p2p.Network, route func(p2p.Incoming) func(context.Context) error) error {
-	return serve(ctx, network, nil, route)
+	return serve(ctx, network, nil, func(in p2p.Incoming) (responder, p2p.Code) { return route(in), p2p.CodeShutdown })
 }
 
-func serve(ctx context.Context, network p2p.Network, limits map[string]int, route func(p2p.Incoming) func(context.Context) error) error {
+// responder is the task that serves one stream.
+type responder = func(context.Context) error
+
+// serve is Serve with limits by protocol. If route returns no task, the stream is reset with its code.
+func serve(ctx context.Context, network p2p.Network, limits map[string]int, route func(p2p.Incoming) (responder, p2p.Code)) error {
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		served := inbound{scope: s, limits: limits}
 		return Accept(ctx, network, func(in p2p.Incoming) {
-			serve := route(in)
+			serve, refusal := route(in)
 			if serve == nil {
-				in.Stream.Reset(p2p.CodeShutdown)
+				in.Stream.Reset(refusal)
 				return
 			}
 			served.sweep(ctx)
@@ -87,6 +92,9 @@ func (b *inbound) start(ctx context.Context, in p2p.Incoming, serve func(context
 		}
 		return none, nil
 	})
+	if ctx.Err() != nil { // the scope may have refused the task, which then resets nothing
+		in.Stream.Reset(p2p.CodeShutdown)
+	}
 	b.tasks = append(b.tasks, inboundTask{in, task, busy})
 }
 

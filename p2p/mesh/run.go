@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -18,6 +19,9 @@ import (
 func Run(ctx context.Context, c Config) error {
 	if err := c.validate(); err != nil {
 		return err
+	}
+	if err := c.Network.Handle(Protocols(c.Sessions)); err != nil {
+		return cmp.Or(ctx.Err(), err) // a network that ends with ctx may notice first
 	}
 	r := &runner{Config: c, dialled: stm.NewVar(make([]p2p.PeerID, len(c.Dial))).Label("mesh.dialled")}
 	r.parked = rejoin.Of[p2p.PeerID](c.Network)
@@ -39,7 +43,7 @@ func Run(ctx context.Context, c Config) error {
 		if r.parked != nil {
 			s.Go("readmit", func(ctx context.Context) error { return ForEach(ctx, r.parked.Absent, r.readmit) })
 		}
-		return serve(ctx, c.Network, limits, func(in p2p.Incoming) func(context.Context) error { return r.route(ctx, in) })
+		return serve(ctx, c.Network, limits, func(in p2p.Incoming) (responder, p2p.Code) { return r.route(ctx, in) })
 	}, registry.WithName("mesh"))
 }
 
@@ -95,12 +99,15 @@ func (r *runner) start(ctx context.Context, session Session, peer p2p.PeerID) er
 	return err
 }
 
-// route returns the responder of a stream, or nil for an unknown protocol or a banned peer.
-func (r *runner) route(ctx context.Context, in p2p.Incoming) func(context.Context) error {
+// route returns the responder of a stream, or nil and the code with which to refuse it.
+func (r *runner) route(ctx context.Context, in p2p.Incoming) (responder, p2p.Code) {
 	i := slices.IndexFunc(r.Sessions, func(x Session) bool { return x.Serve != nil && x.Protocol.ID() == in.Protocol })
 	banned, err := stm.Query(ctx, func(tx *stm.Tx) bool { return r.banned(tx, in.Peer) })
-	if i < 0 || banned || err != nil {
-		return nil
+	if banned || err != nil {
+		return nil, p2p.CodeShutdown
+	}
+	if i < 0 { // the network accepts more than we serve, as a simulated one does by default
+		return nil, p2p.CodeNoProtocol
 	}
 	r.noteInbound(ctx, in.Peer)
 	session := r.Sessions[i]
@@ -108,7 +115,7 @@ func (r *runner) route(ctx context.Context, in p2p.Incoming) func(context.Contex
 		err := session.Serve(ctx, r.conn(in.Peer, in.Stream))
 		r.trace(ctx, Failed{Peer: in.Peer, Protocol: session.Protocol.Name, Err: err})
 		return err
-	}
+	}, 0
 }
 
 func (r *runner) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {

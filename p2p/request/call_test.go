@@ -117,7 +117,8 @@ func TestPeerLeavesAndReturns(t *testing.T) {
 		_, err = c.call(ctx, "b", order{})
 		require.NoError(t, err, "a call waits for the connection")
 		c.nodes["b"].stop()
-		c.start(ctx, "b", simnet.NodeConfig{Protocols: []string{}})
+		_, err = c.Join(ctx, "b", simnet.NodeConfig{Protocols: []string{}}) // without mesh.Run, which would add the protocol
+		require.NoError(t, err)
 		_, err = c.call(ctx, "b", order{})
 		require.ErrorIs(t, err, p2p.ErrProtocol)
 	})

@@ -42,10 +42,12 @@
 //
 // # Limits
 //
-// A direction of a stream holds at most Config.WindowBytes that were not read; when full, Write waits. A node holds at most
-// AcceptMax inbound streams that nobody has accepted; what does not fit is reset. Datagrams that find no room are dropped and counted.
-// By default a node accepts every protocol and any number of open streams, which libp2p does not. Set NodeConfig.Protocols and
-// NodeConfig.StreamsPeerMax, so that a simulation finds an unbound protocol or a session that is never closed.
+// A direction of a stream holds at most Config.WindowBytes that were not read; when full, Write waits. While AcceptMax streams
+// have arrived at a node and wait for Accept, a new one is reset with p2p.CodeLimit. Those that are already on their way are kept.
+// Datagrams that find no room are dropped and counted.
+// By default a node accepts every protocol and any number of open streams, which libp2p does not. Set NodeConfig.StreamsPeerMax, so
+// that a simulation finds a session that is never closed. Set NodeConfig.Protocols to find an unbound protocol, unless mesh.Run
+// serves the node: that handles its own protocols, and refuses the others with p2p.ErrProtocol.
 //
 // # Testing
 //

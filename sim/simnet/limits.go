@@ -4,19 +4,46 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/internal/thin"
-	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
-// The codes with which libp2p refuses a stream.
-const (
-	codeNoProtocol p2p.Code = 0x1001
-	codeLimit      p2p.Code = 0x1002
-)
+// Handle implements p2p.Network. A node without NodeConfig.Protocols accepts every protocol already.
+func (n *Node) Handle(protocols []string) error {
+	added := slices.DeleteFunc(slices.Clone(protocols), n.configured)
+	if len(added) == 0 { // a needless transaction would change the run of every seed
+		return nil
+	}
+	return n.world.do(func(tx *stm.Tx) error {
+		all := slices.Concat(n.handled.Get(tx), added)
+		slices.Sort(all)
+		n.handled.Set(tx, slices.Compact(all))
+		return nil
+	})
+}
+
+// configured reports whether NodeConfig.Protocols admits a protocol.
+func (n *Node) configured(protocol string) bool {
+	return n.cfg.Protocols == nil || slices.Contains(n.cfg.Protocols, protocol)
+}
 
 // speaks reports whether the node accepts streams of a protocol.
-func (n *Node) speaks(protocol string) bool {
-	return n.cfg.Protocols == nil || slices.Contains(n.cfg.Protocols, protocol)
+func (n *Node) speaks(tx *stm.Tx, protocol string) bool {
+	return n.configured(protocol) || slices.Contains(n.handled.Get(tx), protocol)
+}
+
+// full reports whether AcceptMax of the waiting streams have arrived. Those on their way take no room,
+// since a node may accept each of them as it arrives.
+func (n *Node) full(tx *stm.Tx, waiting []inbound) bool {
+	if len(waiting) < n.cfg.AcceptMax {
+		return false
+	}
+	arrived := 0
+	for _, in := range waiting {
+		if !in.way.clogged(tx) && n.world.reached(tx, in.at) {
+			arrived++
+		}
+	}
+	return arrived >= n.cfg.AcceptMax
 }
 
 // streamLimit counts one node's ends of the streams that one side of a connection has opened. A nil

@@ -49,14 +49,14 @@ func New(cfg Config) *Net {
 type NodeConfig struct {
 	Refuse    func(p2p.PeerID) bool // asked on both sides of each Connect, outside transactions; nil refuses nobody
 	Address   p2p.PeerID            // what the net calls the node, and others connect to; default its identity. Two nodes of one identity are twins
-	AcceptMax int                   // inbound streams that wait for Accept, default 64; when full, a new one is reset
+	AcceptMax int                   // inbound streams that have arrived and wait for Accept, default 64; when full, a new one is reset
 
 	BytesPerSecond int // that the node sends, over all its links together; 0: each link has Config.BytesPerSecond
 	Datagrams      DatagramConfig
 
 	// Protocols lists the protocols whose streams the node accepts, like libp2p.Config.Protocols. The opener
 	// of another stream gets p2p.ErrProtocol from Read or Write. With nil the node accepts every protocol,
-	// and with an empty list none.
+	// and with an empty list none but those of [Node.Handle].
 	Protocols []string
 
 	// StreamsPeerMax bounds the open streams with one peer in each direction, like the field of
@@ -83,6 +83,8 @@ func (n *Net) Join(ctx context.Context, id p2p.PeerID, cfg NodeConfig) (*Node, e
 		conns: stm.NewVar[[]conn](nil).Label("simnet.conns"),
 		inbox: stm.NewVar[[]inbound](nil).Label("simnet.inbox"),
 		mail:  stm.NewVar(mail{}).Label("simnet.mail"),
+
+		handled: stm.NewVar[[]string](nil).Label("simnet.handled"),
 	}
 	if cfg.BytesPerSecond > 0 {
 		node.line = newLine(cfg.BytesPerSecond)

@@ -145,6 +145,9 @@ func TestInboxIsBounded(t *testing.T) {
 			if last, err = a.Open(ctx, "b", "/flood/1"); err != nil {
 				return err
 			}
+			if err := env.Sleep(ctx, 20*time.Millisecond); err != nil { // it takes room once it has arrived
+				return err
+			}
 		}
 		if _, err := last.Read(make([]byte, 1)); !isReset(err) {
 			return fmt.Errorf("the fourth stream reads %v", err)

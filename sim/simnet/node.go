@@ -26,6 +26,8 @@ type Node struct {
 	line  *line               // that all its links send over; nil: each has its own
 	mail  thin.Var[mail]
 	sent  *atomic.Int64 // see Net.BytesSent
+
+	handled thin.Var[[]string] // the protocols that Handle has added; immutable slices
 }
 
 // conn is one side of a connection.
@@ -205,22 +207,22 @@ func (n *Node) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p2p.
 			return opened{}, fmt.Errorf("simnet: %s to %s: %w", n.id, peer, p2p.ErrGone)
 		}
 		mine, theirs := c.link.pipe(c.out, c.in)
+		mine.proposed = protocol
 		switch {
 		case !c.ours.admit(tx, mine):
 			return opened{}, fmt.Errorf("simnet: %s opens %s to %s: too many open streams, limit is %d", n.id, protocol, peer, c.ours.max)
 		case !c.theirs.admit(tx, theirs):
-			return opened{mine, theirs, codeLimit}, nil
-		case !c.peer.speaks(protocol):
-			mine.unspoken = fmt.Errorf("simnet: %w: %s", p2p.ErrProtocol, protocol)
-			return opened{mine, theirs, codeNoProtocol}, nil
+			return opened{mine, theirs, p2p.CodeLimit}, nil
+		case !c.peer.speaks(tx, protocol):
+			return opened{mine, theirs, p2p.CodeNoProtocol}, nil
 		}
 		in := inbound{p2p.Incoming{Peer: n.self, Protocol: protocol, Stream: theirs}, n.world.now(tx).Add(delays), c.out}
 		waiting := c.peer.inbox.Get(tx)
 		if len(waiting) >= c.peer.cfg.AcceptMax { // a stream held up on a lost connection never arrives
 			waiting = slices.DeleteFunc(slices.Clone(waiting), func(in inbound) bool { return in.way.clogged(tx) && in.way.link.Down(tx) })
 		}
-		if len(waiting) >= c.peer.cfg.AcceptMax {
-			return opened{mine, theirs, p2p.CodeShutdown}, nil
+		if c.peer.full(tx, waiting) {
+			return opened{mine, theirs, p2p.CodeLimit}, nil
 		}
 		c.peer.inbox.Set(tx, append(waiting[:len(waiting):len(waiting)], in))
 		return opened{mine: mine}, nil

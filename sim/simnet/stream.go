@@ -24,7 +24,7 @@ type Stream struct {
 	details          []string // as names, with their contents
 	described        string   // as content, for the details
 	tapped           bool     // a session names its messages, so other data only continues one of them
-	unspoken         error    // the reason for the peer's reset, if it lacks the protocol
+	proposed         string   // the protocol, at the end that Node.Open returns
 }
 
 var errWriteClosed = errors.New("simnet: write after CloseWrite")
@@ -40,8 +40,8 @@ func (s *Stream) dead(tx *stm.Tx, r *reset) error {
 	switch {
 	case r == nil:
 	case !r.err.Remote, !s.in.way.clogged(tx) && s.link.world.reached(tx, r.at):
-		if r.err.Remote && s.unspoken != nil {
-			return fmt.Errorf("%w: %w", s.unspoken, r.err)
+		if r.err.Remote && r.err.Code == p2p.CodeNoProtocol && s.proposed != "" {
+			return fmt.Errorf("simnet: %w: %s: %w", p2p.ErrProtocol, s.proposed, r.err)
 		}
 		return r.err
 	}
