@@ -13,7 +13,7 @@ import (
 //
 // Density needs no order of its own: all chains had the same slots until now, so the longest is the densest, and forks deeper than K, for which it would matter
 // how dense they began, are never switched to. Nor does weight: each leader has the same, so a chain weighs as much as it has blocks. Where members have weights of their own, they
-// vote, and there are no forks (package node/order).
+// vote, and there are no forks (package node/hosted).
 //
 // chainseltest.Order tests an order. One that has a method Why(better, worse chain.Tip) string is asked for the reason of each decision.
 type Order interface {

@@ -42,13 +42,11 @@ func TestBlocksAreMadeOnlyOnAKnownAndEarlierParent(t *testing.T) {
 		tree := newTree(r.open())
 		first := blockAfter(r.genesis.Tip(), 5, "")
 		r.NoError(tree.Append(r.ctx, first))
-		for _, maker := range []*Tree{tree, TreeOf(tree.Chain)} {
-			_, err := maker.MakeOn(r.ctx, chain.Hash{1}, 6)
-			r.ErrorIs(err, ErrNotNext)
-			_, err = maker.MakeOn(r.ctx, first.Header.Hash(), 6)
-			r.NoError(err)
-		}
-		_, err := tree.MakeOn(r.ctx, first.Header.Hash(), 5)
+		_, err := tree.MakeOn(r.ctx, chain.Hash{1}, 6)
+		r.ErrorIs(err, ErrNotNext)
+		_, err = tree.MakeOn(r.ctx, first.Header.Hash(), 6)
+		r.NoError(err)
+		_, err = tree.MakeOn(r.ctx, first.Header.Hash(), 5)
 		r.ErrorIs(err, ErrNotNext)
 		_, err = tree.Derive(r.ctx, 5, nil)
 		r.ErrorIs(err, ErrNotNext)

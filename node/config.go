@@ -119,14 +119,12 @@ type Config[S, X any] struct {
 	// With that default, Trusted leaves out light and former validators.
 	Account account.Config
 
-	// Engine is the consensus protocol. The default is EngineOf(Order), or else RoundRobin with Key.
+	// Engine is the consensus protocol. The default is RoundRobin with Key.
 	Engine *Engine
 
-	// Deprecated: Use Engine.
-	Order  Order          // decides the chain instead of leaders by turn; nil: they do
 	Prefer chainsel.Order // among the chains of leaders by turn; default [chainsel.Longest]
 
-	Key          sign.PrivateKey // of a leader of the genesis; without one the node follows only. An Order has its own
+	Key          sign.PrivateKey // of a leader of the genesis; without one the node follows only. An Engine has its own
 	BodyBytesMax int             // of the transactions in a block it forges, default 256 KiB
 
 	// Mempool bounds the pool. TxBytesMax is here at most BodyBytesMax, since a transaction that fits into no block would stay in the way of all others,
@@ -223,13 +221,7 @@ func (c *settings) complete() error {
 }
 
 func (c *settings) completeEngine() (err error) {
-	switch {
-	case c.Engine != nil && c.Order != nil:
-		return errors.New("node: Config.Engine and Config.Order are both set, want one")
-	case c.Order != nil:
-		c.Engine = EngineOf(c.Order)
-		return nil
-	case c.Engine == nil:
+	if c.Engine == nil {
 		c.Engine, err = RoundRobin(RoundRobinConfig{Genesis: c.Genesis, Key: c.Key, Store: c.Store, Tracer: c.Trace.Forger})
 		return err
 	}

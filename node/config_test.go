@@ -29,7 +29,6 @@ func TestInvalidConfigIsNamedAndWritesNothing(t *testing.T) {
 			{"node: Config.RetryMax is 10s and RetryMin -1ns", func(c *settings) { c.RetryMin = -1 }},
 			{"node: Config.RetryMax is 1ns", func(c *settings) { c.RetryMin, c.RetryMax = 2, 1 }},
 			{"Config.Key", func(c *settings) { c.Engine, c.Key = nil, rigKey(7) }},
-			{"both set", func(c *settings) { c.Order = struct{ Order }{} }},
 			{"Engine.Name is missing", func(c *settings) { c.Engine.Name = "" }},
 			{"Engine.Run is missing", func(c *settings) { c.Engine.Run = nil }},
 			{"Engine.Forks needs", func(c *settings) { c.Engine.Forks = new(Forks) }},

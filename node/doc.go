@@ -78,7 +78,7 @@
 //
 // # Errors
 //
-// Start: a field of Config; [ErrIdentity] if the store belongs to another network, or to another [Order], as an *[IdentityError] with both values; those of
+// Start: a field of Config; [ErrIdentity] if the store belongs to another network, or to another [Engine], as an *[IdentityError] with both values; those of
 // chain selection, pool and store. A running node ends with [ErrDiverged] if its ledger refuses what
 // the network has accepted, and with ledger.ErrLocal if the ledger fails.
 //

@@ -34,10 +34,10 @@ type identity struct {
 	Version uint64
 	Network string
 	Genesis chain.Hash
-	Order   string // Order.Name, or leadersByTurn
+	Order   string // Engine.Name
 }
 
-// leadersByTurn is how a chain is made without an Order.
+// leadersByTurn is the name of the default engine.
 const leadersByTurn = "leaderschedule"
 
 // checkIdentity compares the store's record with what we are. A store that has no record must be empty: then one is written.

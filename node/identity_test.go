@@ -27,13 +27,6 @@ func entries(t *testing.T, st store.Store) (out []store.Entry) {
 	return out
 }
 
-// named is an order that never runs.
-type named string
-
-func (n named) Name() string                        { return string(n) }
-func (named) Run(context.Context, node.Chain) error { return nil }
-func (named) Sessions() []node.Session              { return nil }
-
 // TestIdentity: a store keeps to the network of its first start, and to the way in which its chain is made.
 func TestIdentity(t *testing.T) {
 	ctx := t.Context()
@@ -57,7 +50,7 @@ func TestIdentity(t *testing.T) {
 	require.Equal(t, node.IdentityError{Field: "genesis", Ours: other.Genesis.Hash().String(), Stored: cfg.Genesis.Hash().String()}, *wrong)
 
 	other = cfg
-	other.Order = named("raft")
+	other.Engine = &node.Engine{Name: "raft", Run: func(context.Context, *node.Tree) error { return nil }}
 	require.ErrorAs(t, start(ctx, other), &wrong)
 	require.Equal(t, node.IdentityError{Field: "consensus", Ours: "raft", Stored: "leaderschedule"}, *wrong)
 	require.Equal(t, before, entries(t, cfg.Store), "nothing was overwritten")

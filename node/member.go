@@ -38,9 +38,6 @@ func memberProtocol() request.Kind[memberQuestion, memberAnswer] {
 	}
 }
 
-// voter is an Order that takes part with a key of the genesis.
-type voter interface{ MemberKey() sign.PrivateKey }
-
 // members is what a node knows about the holders of the genesis keys, itself included.
 // A peer is listed only after it has proved to hold the key, and each key has at most one peer.
 type members struct {
@@ -71,9 +68,6 @@ func (m *members) openClaims(ctx context.Context) (err error) {
 		return err
 	}
 	key := m.cfg.Engine.Key
-	if _, hasKey := m.cfg.Order.(voter); key.IsZero() && m.cfg.Order != nil && !hasKey {
-		key = m.cfg.Key
-	}
 	if key.IsZero() {
 		return nil
 	}

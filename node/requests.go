@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"iter"
 
 	"github.com/synodkit/synod/chain"
@@ -12,42 +11,33 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// treePool is the part of a tree that reaches the mempool.
-type treePool interface {
-	nextTransactions(ctx context.Context, count int) ([]host.Request, error)
-	candidateTransactions(ctx context.Context, count int) ([]host.Request, error)
-	offerTransaction(ctx context.Context, lane string, raw []byte) error
-	pendingTransactions(tx *stm.Tx) iter.Seq2[chain.Hash, []byte]
-	blockTransactions(b chain.Block) ([][]byte, error)
-}
-
 // NextTransactions returns the first transactions of a block that this node would make now, at most count.
 // It has the ledger make that block's body, which may cost as much as executing it.
 func (t *Tree) NextTransactions(ctx context.Context, count int) ([]host.Request, error) {
-	return t.impl.nextTransactions(ctx, count)
+	return t.parts.proposer.nextTransactions(ctx, count)
 }
 
 // CandidateTransactions is a cheap estimate of NextTransactions, which counts only bytes. The ledger's
 // Body may leave some of them out, for a limit of its own or because they are not due.
 func (t *Tree) CandidateTransactions(ctx context.Context, count int) ([]host.Request, error) {
-	return t.impl.candidateTransactions(ctx, count)
+	return t.parts.proposer.candidateTransactions(ctx, count)
 }
 
 // OfferTransaction adds a transaction that has come through the engine to a lane of the mempool.
 // The errors are those of mempool.Lane.Offer.
 func (t *Tree) OfferTransaction(ctx context.Context, lane string, raw []byte) error {
-	return t.impl.offerTransaction(ctx, lane, raw)
+	return t.parts.proposer.offerTransaction(ctx, lane, raw)
 }
 
 // PendingTransactions returns a snapshot of the mempool, as IDs and bytes that must not be changed.
 // Iterate over it outside of tx.
 func (t *Tree) PendingTransactions(tx *stm.Tx) iter.Seq2[chain.Hash, []byte] {
-	return t.impl.pendingTransactions(tx)
+	return t.parts.proposer.pendingTransactions(tx)
 }
 
 // BlockTransactions returns the transactions that the ledger finds in a block.
 func (t *Tree) BlockTransactions(b chain.Block) ([][]byte, error) {
-	return t.impl.blockTransactions(b)
+	return t.parts.proposer.blockTransactions(b)
 }
 
 func (pr *proposer) pendingTransactions(tx *stm.Tx) iter.Seq2[chain.Hash, []byte] {
@@ -98,18 +88,4 @@ func (pr *proposer) requests(ctx context.Context, count int, choose func(*execut
 
 func (pr *proposer) offerTransaction(ctx context.Context, lane string, raw []byte) error {
 	return pr.pool.Lane(lane).Offer(ctx, raw)
-}
-
-func (plainTree) pendingTransactions(*stm.Tx) iter.Seq2[chain.Hash, []byte] {
-	return func(func(chain.Hash, []byte) bool) {}
-}
-
-func (plainTree) blockTransactions(chain.Block) ([][]byte, error) { return nil, errors.ErrUnsupported }
-
-func (plainTree) nextTransactions(context.Context, int) ([]host.Request, error) { return nil, nil }
-
-func (plainTree) candidateTransactions(context.Context, int) ([]host.Request, error) { return nil, nil }
-
-func (plainTree) offerTransaction(context.Context, string, []byte) error {
-	return errors.ErrUnsupported
 }

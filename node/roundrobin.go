@@ -56,7 +56,7 @@ func RoundRobin(c RoundRobinConfig) (*Engine, error) {
 	}
 	e.Run = func(ctx context.Context, t *Tree) error {
 		if !c.Tracer.On() {
-			c.Tracer = t.trace.Forger
+			c.Tracer = t.ForgerEvents()
 		}
 		body := func(tx *stm.Tx, slot chain.Slot, _ chain.Tip) func() []byte { return t.Body(tx, slot) }
 		tip := func(tx *stm.Tx) chain.Tip { tx.Check(t.TimeTrusted(tx, 0)); return t.Tip(tx) }

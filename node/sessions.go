@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/synodkit/synod/internal/origin"
@@ -15,13 +16,30 @@ import (
 	"github.com/synodkit/synod/p2p/txsubmission"
 )
 
-// Protocols are the full identifiers of what a node serves: what its network must accept. order is that of its Config.
-func Protocols(order Order) []string {
-	if order == nil {
-		return new(Engine).Protocols()
-	}
-	return EngineOf(order).Protocols()
+// Session is a protocol with both sides, neither of which returns nil while the peer is there.
+// A session without Start is only served.
+type Session struct {
+	Protocol *table.Protocol
+	Start    func(ctx context.Context, c p2p.Conn) error
+	Serve    func(ctx context.Context, c p2p.Conn) error
+
+	// Since is the first node-to-node version that has the protocol. The session is not opened with
+	// older peers. Zero means all versions.
+	Since uint16
+	// Before is the first version that has a replacement for the protocol. The session is opened
+	// only with older peers, but always served. Zero means no bound.
+	Before uint16
+	// MembersOnly opens the session only with peers that hold a key of the genesis, and with those
+	// of version 4, which cannot prove it.
+	MembersOnly bool
+	// Optional is for a protocol that some peers since VersionHost lack. When the session ends, it is
+	// opened again after a pause, and the others with that peer go on.
+	Optional bool
 }
+
+// Protocols returns the full identifiers of what a node serves, which its network must accept. e is
+// Config.Engine, and may be nil as it may there.
+func Protocols(e *Engine) []string { return cmp.Or(e, new(Engine)).Protocols() }
 
 // Protocols is [Protocols] for a node with this engine.
 func (e *Engine) Protocols() []string {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -11,8 +12,8 @@ import (
 // InitStore does what [Start] does first: it binds an empty store to a genesis and a consensus
 // engine (nil for round-robin leaders), or checks a used store against them. Call it if you write
 // keys of your own before Start, which refuses an unbound store that is not empty.
-func InitStore(ctx context.Context, st store.Store, g chain.Genesis, order Order) error {
-	return checkIdentity(ctx, st, g, consensusName(order))
+func InitStore(ctx context.Context, st store.Store, g chain.Genesis, e *Engine) error {
+	return cmp.Or(e, &Engine{Name: leadersByTurn}).InitStore(ctx, st, g)
 }
 
 // InitStore is [InitStore] for a node with this engine.
@@ -20,8 +21,8 @@ func (e *Engine) InitStore(ctx context.Context, st store.Store, g chain.Genesis)
 	return checkIdentity(ctx, st, g, e.Name)
 }
 
-// StoredConsensus returns the name of the consensus protocol that st is bound to: an [Order]'s
-// Name, or "leaderschedule". The error matches [store.ErrNotFound] if no node has used st, and
+// StoredConsensus returns the name of the consensus protocol that st is bound to: its [Engine]'s
+// Name. The error matches [store.ErrNotFound] if no node has used st, and
 // [ErrIdentity] if st belongs to another genesis.
 func StoredConsensus(st store.Store, g chain.Genesis) (string, error) {
 	raw, err := st.Get([]byte(identityKey))

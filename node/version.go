@@ -34,14 +34,6 @@ func handshakeConfig(g chain.Genesis, engine string) handshake.Config {
 	return cfg
 }
 
-// consensusName returns the name of the consensus protocol, for the handshake and the store.
-func consensusName(order Order) string {
-	if order == nil {
-		return leadersByTurn
-	}
-	return order.Name()
-}
-
 // refuseChainSync answers chain-sync at a node that has an Order. A peer of version 4 names no
 // consensus protocol in its handshake, but only round-robin leaders open this session.
 func (gr *greeter) refuseChainSync(_ context.Context, c p2p.Conn) error {

@@ -1,7 +1,5 @@
 package builtin
 
-//lint:file-ignore SA1019 existing Tendermint and Raft networks need the formats of package order
-
 import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain/ledger"
@@ -16,15 +14,14 @@ import (
 	tendermintassure "github.com/synodkit/synod/consensus/tendermint/assure"
 	"github.com/synodkit/synod/consensus/zab"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
 )
 
 // Catalog returns Synod's protocols. The first is a node's default.
 func Catalog() catalog.Catalog {
 	return catalog.Catalog{
 		roundRobin(),
-		withOrder(order.Tendermint, catalog.Of(tendermint.Protocol(), "BFT with immediate finality, as in CometBFT", tendermintassure.Suite().Check)),
-		withOrder(order.Raft, catalog.Of(raft.Protocol(), "a crash-tolerant log with one leader, as in etcd", raftassure.Suite().Check)),
+		catalog.Of(tendermint.Protocol(), "BFT with immediate finality, as in CometBFT", tendermintassure.Suite().Check),
+		catalog.Of(raft.Protocol(), "a crash-tolerant log with one leader, as in etcd", raftassure.Suite().Check),
 		catalog.Of(jolteon.Protocol(), "pipelined two-chain BFT, as in Aptos", assure.Of(jolteon.Spec()).Check),
 		catalog.Of(zab.Protocol(), "crash-tolerant atomic broadcast, as in ZooKeeper", assure.Of(zab.Spec()).Check),
 		catalog.Of(kraft.Protocol(), "a crash-tolerant log that replicas pull, as in Kafka", assure.Of(kraft.Spec()).Check),
@@ -52,16 +49,4 @@ func roundRobin() catalog.Entry {
 			return node.RoundRobin(node.RoundRobinConfig{Genesis: c.Genesis, Key: c.Key, Store: c.Store})
 		},
 	}
-}
-
-// withOrder takes the engine from package order, which also talks to nodes of older releases.
-func withOrder(newOrder func(order.Config) (node.Order, error), e catalog.Entry) catalog.Entry {
-	e.Engine = func(c catalog.EngineConfig) (*node.Engine, error) {
-		o, err := newOrder(order.Config(c))
-		if err != nil {
-			return nil, err
-		}
-		return node.EngineOf(o), nil
-	}
-	return e
 }

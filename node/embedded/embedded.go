@@ -1,7 +1,5 @@
 package embedded
 
-//lint:file-ignore SA1019 a node with the deprecated Config.Order needs its guard too
-
 import (
 	"cmp"
 	"context"
@@ -64,7 +62,7 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, c Config, configure
 	cfg.PeersDir = cmp.Or(cfg.PeersDir, c.Dir)
 	cfg.ClaimStore = cfg.ClaimStore || c.GenerationFile != ""
 	cfg.Health = cmp.Or(cfg.Health, health.NewMonitor())
-	engine, err := c.engineOf(cfg.Genesis, cfg.Engine, cfg.Order, cfg.Key)
+	engine, err := c.engineOf(cfg.Genesis, cfg.Engine, cfg.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -132,12 +130,9 @@ func adviseAtEnd(s *registry.Scope, st store.Store) error {
 }
 
 // engineOf returns an engine with the name and the key of the one that node.Start will run.
-func (c *Config) engineOf(g chain.Genesis, e *node.Engine, order node.Order, key sign.PrivateKey) (*node.Engine, error) {
-	switch {
-	case e != nil:
+func (c *Config) engineOf(g chain.Genesis, e *node.Engine, key sign.PrivateKey) (*node.Engine, error) {
+	if e != nil {
 		return e, nil
-	case order != nil:
-		return node.EngineOf(order), nil
 	}
 	return node.RoundRobin(node.RoundRobinConfig{Genesis: g, Key: key, Store: c.Store})
 }

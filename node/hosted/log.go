@@ -58,9 +58,6 @@ func (a *adapter) completeLog(e *node.Engine, p host.Protocol) (err error) {
 	return err
 }
 
-// Gap lets package order fill the gap from peers of older versions.
-func (m *machine) Gap() *gap.Gap { return m.gap }
-
 // OpenSnapshot names the block whose state the node keeps itself.
 func (m *machine) OpenSnapshot(ctx context.Context) (host.SnapshotView, error) {
 	height, err := stm.Query(ctx, m.height)

@@ -1,7 +1,5 @@
 package hosted_test
 
-//lint:file-ignore SA1019 the engine must stay compatible with package order
-
 import (
 	"context"
 	"fmt"
@@ -11,9 +9,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/hosted"
-	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
 )
@@ -134,25 +130,5 @@ func TestLeaderWhoseLedgerHasHaltedHandsOver(t *testing.T) {
 		electLast(c)
 		c.Reach(c.Height(0)+3, 0, 1)
 		c.Equal(haltAt, c.Height(2))
-	})
-}
-
-func TestRaftSharesStoreAndClusterWithPackageOrder(t *testing.T) {
-	simulate(t, "raft", func(c *cluster) {
-		c.Genesis.Keys = c.Genesis.Keys[:2]
-		for turn := range 2 {
-			c.BeforeStart = func(i int, cfg *config) {
-				if i == turn {
-					o, err := order.Raft(order.Config{Genesis: c.Genesis, Key: key(i), Store: c.At[i].Store})
-					c.NoError(err)
-					*cfg.Engine = *node.EngineOf(o)
-				}
-			}
-			c.Start(0, 1)
-			c.Reach(1, 0)
-			c.Reach(c.Height(0)+4, 0, 1)
-			c.Unblamed(0, 1)
-			c.Crash(0, 1)
-		}
 	})
 }

@@ -8,8 +8,6 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/babe"
-	"github.com/synodkit/synod/consensus/gasper"
-	"github.com/synodkit/synod/consensus/grandpa"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/consensus/praos"
@@ -32,7 +30,6 @@ type skipSlots func(ctx context.Context, st store.Store, key sign.PublicKey, las
 func (c Config) engineOf(stored string) (e engine, _ error) {
 	e = c.builtIn(stored)
 	if c.Protocol != nil {
-		c.Protocol = c.withBuiltInHook(c.Protocol)
 		name, traits := c.Protocol.Describe()
 		// A gadget's engine is stored as GADGET-PRODUCER.
 		producerName, hasProducer := strings.CutPrefix(stored, name+"-")
@@ -60,34 +57,13 @@ func (c Config) engineOf(stored string) (e engine, _ error) {
 	return e, nil
 }
 
-// withBuiltInHook completes a copy of Gasper, GRANDPA or Raft that lacks their Recover hook. v0.2.0 had no
-// such field, and recognized these protocols as this function does.
-func (c Config) withBuiltInHook(p host.Protocol) host.Protocol {
-	name, traits := p.Describe()
-	if traits.Recovers {
-		return p
-	}
-	switch family := p.(type) {
-	case host.Family[*gasper.State]:
-		family.Recover = gasper.Protocol().Recover
-		return family
-	case host.Family[*grandpa.State]:
-		family.Recover = grandpa.Protocol().Recover
-		return family
-	}
-	if log, ok := p.(interface{ FixedForm() host.Protocol }); ok && name == "raft" && log.FixedForm() != nil {
-		return c.builtIn(name).protocol
-	}
-	return p
-}
-
 func errNoWay(engine string) error {
 	return fmt.Errorf("recovery: no safe way to rejoin is known for the consensus protocol %q", engine)
 }
 
 // builtIn returns an engine that needs no Config.Protocol, or the zero engine. Only its stored name
-// identifies it. These are the block producers, which do not run on the host, and the two engines of
-// package order, whose stores the host can recover without their rules.
+// identifies it. These are the block producers, which do not run on the host, and Tendermint and
+// Raft, whose stores the host can recover without their rules.
 func (c Config) builtIn(name string) engine {
 	if praos.IsName(name) {
 		return engine{producer: praos.SkipThrough}

@@ -1,7 +1,5 @@
 package recovery_test
 
-//lint:file-ignore SA1019 chains that began with package order must stay recoverable
-
 import (
 	"bytes"
 	"context"
@@ -19,6 +17,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/leaderschedule"
+	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
@@ -26,7 +25,7 @@ import (
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
+	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
@@ -67,14 +66,14 @@ func grow(c *cluster, d time.Duration, who ...int) {
 func simulate(t *testing.T, body func(c *cluster, victim int)) {
 	open := func(_ context.Context, g chain.Genesis, _ store.Store) (core.Config, error) { return core.NewConfig(g) }
 	setup := nodetest.Setup{Validators: members, Net: simnet.Config{Latency: 20 * time.Millisecond}}
-	for name, newOrder := range map[string]func(order.Config) (node.Order, error){"raft": order.Raft, "tendermint": order.Tendermint} {
+	for name, p := range map[string]host.Protocol{"raft": raft.Protocol(), "tendermint": tendermint.Protocol()} {
 		for i := range long.N(members, 10*members) {
 			t.Run(fmt.Sprint(name, i), func(t *testing.T) {
 				require.NoError(t, nodetest.Simulate(uint64(1+i/members), setup, open, func(c *cluster) {
 					c.Timeout = 30 * time.Second
 					c.BeforeStart = func(_ int, cfg *core.Config) {
 						var err error
-						cfg.Order, err = newOrder(order.Config{Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store, Recent: 8})
+						cfg.Engine, err = hosted.New(p, hosted.Config{Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store, Recent: 8})
 						c.Must(err)
 					}
 					c.Start(c.All()...)
@@ -150,9 +149,9 @@ func TestRestoredLeaderSkipsSlotsItMayHaveSigned(t *testing.T) {
 
 func TestChainAheadOfTheClockProvesNothing(t *testing.T) {
 	ctx, g, st := t.Context(), genesisAt(env.Now(t.Context())), store.NewMemory()
-	raft, err := order.Raft(order.Config{Genesis: g, Key: keyOf(0), Store: st})
+	engine, err := hosted.New(raft.Protocol(), hosted.Config{Genesis: g, Key: keyOf(0), Store: st})
 	require.NoError(t, err)
-	require.NoError(t, node.InitStore(ctx, st, g, raft))
+	require.NoError(t, node.InitStore(ctx, st, g, engine))
 	b := new(store.Batch)
 	disk.Chain{Store: st, Genesis: g.Hash()}.End(b, disk.Ends{Tip: chain.Tip{BlockNo: 9, Point: chain.Point{Slot: 1e6}}})
 	_, err = st.Apply(ctx, b, store.Durable)

@@ -22,7 +22,7 @@ const (
 func areaOf(name string) (area, error) {
 	const (
 		anyFile    = `/[^/]+$`
-		nodeTests  = nodeDirectories + `|` + nodeTestsNearby + `|node/order|consensus/(raft|tendermint)`
+		nodeTests  = nodeDirectories + `|` + nodeTestsNearby + `|internal/suites/nodes|consensus/(raft|tendermint)`
 		core       = `node/kvledger(/(bank|staking|internal/.+))?|(node/light|chainsel|mempool|state|store/pebble)(/.+)?|node/internal/(bootstrap|gap|staging)|` + toolkitDirectories
 		coreInNode = `^node/(pin|catchup|sync|join)[^/]*$`
 		coreTests  = core + `|node|node/kvledger/.+|` + nodeTestsNearby

@@ -1,6 +1,4 @@
-package order_test
-
-//lint:file-ignore SA1019 this package implements the deprecated node.Order
+package nodes
 
 import (
 	"testing"
@@ -9,18 +7,18 @@ import (
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
+	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/stm"
 )
 
 func TestConsensusMismatchIsReportedAtBothEnds(t *testing.T) {
 	names := []string{"leaderschedule", "raft", "tendermint"}
-	orders := []agreeing{roundRobin, order.Raft, order.Tendermint}
+	engines := []agreeing{roundRobin, raftEngine, tendermintEngine}
 	simulate(t, 3, roundRobin, func(c *cluster) {
 		c.BeforeStart = func(i int, cfg *core.Config) {
 			var err error
-			cfg.Order, err = orders[i](order.Config{Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store})
+			cfg.Engine, err = engines[i](hosted.Config{Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store})
 			c.NoError(err)
 		}
 		c.Start(c.All()...)
@@ -38,7 +36,7 @@ func TestConsensusMismatchIsReportedAtBothEnds(t *testing.T) {
 
 // A member that is behind and one with an emptied store would be a majority without the last blocks.
 func TestLostStoreCannotDecideAgain(t *testing.T) {
-	simulate(t, 3, order.Raft, func(c *cluster) {
+	simulate(t, 3, raftEngine, func(c *cluster) {
 		c.Start(0, 1, 2)
 		c.converge(15*time.Second, 2, 0, 1, 2)
 		c.Crash(2)
@@ -89,7 +87,7 @@ func TestRenewedStoreReplacesTheOldOne(t *testing.T) {
 
 // Node 2 first meets node 1 while that runs on an empty store by mistake.
 func TestOriginalStoreOutranksAMistakenOne(t *testing.T) {
-	simulate(t, 3, order.Raft, func(c *cluster) {
+	simulate(t, 3, raftEngine, func(c *cluster) {
 		c.Start(0, 1)
 		c.Sleep(500 * time.Millisecond)
 		c.Crash(0, 1)

@@ -1,7 +1,6 @@
-package order_test
+package nodes
 
 import (
-	"errors"
 	"testing"
 	"time"
 
@@ -11,7 +10,7 @@ import (
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
+	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/stm"
@@ -22,16 +21,14 @@ func TestMain(m *testing.M) {
 	registrytest.NoLeaks(m)
 }
 
-var errDone = errors.New("done")
-
 var keyOf, nameOf = nodetest.Key, nodetest.ID
 
-// agreeing is a way to agree.
-type agreeing = func(order.Config) (node.Order, error)
+// agreeing makes the engine of a node.
+type agreeing = func(hosted.Config) (*node.Engine, error)
 
 // TestAgree: nodes agree on one chain without forks, go on while one is down and two are apart, and let it catch up.
 func TestAgree(t *testing.T) {
-	for name, agree := range map[string]agreeing{"tendermint": order.Tendermint, "raft": order.Raft} {
+	for name, agree := range map[string]agreeing{"tendermint": tendermintEngine, "raft": raftEngine} {
 		t.Run(name, func(t *testing.T) {
 			simulateSeeds(t, long.N(2, 200), 4, agree, func(c *cluster) {
 				c.Start(0, 1, 2, 3)
@@ -56,9 +53,9 @@ func TestAgree(t *testing.T) {
 // TestAway: a member comes back after more blocks than Raft's log keeps, when nobody has a message for it any more, and gets them from the others' chains. Those that the log
 // has too are appended once.
 func TestAway(t *testing.T) {
-	simulateSeeds(t, long.N(4, 100), 4, func(c order.Config) (node.Order, error) {
+	simulateSeeds(t, long.N(4, 100), 4, func(c hosted.Config) (*node.Engine, error) {
 		c.Recent = 10
-		return order.Raft(c)
+		return raftEngine(c)
 	}, func(c *cluster) {
 		for _, m := range c.At { // disks which take their time, so that two tasks that append the same block would meet
 			m.Disk = simdisk.New(simdisk.Config{WriteTime: 5 * time.Millisecond})

@@ -1,6 +1,4 @@
-package order_test
-
-//lint:file-ignore SA1019 this package implements the deprecated node.Order
+package nodes
 
 import (
 	"slices"
@@ -11,23 +9,31 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
+	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 )
 
-// roundRobin is the absence of an order.
-func roundRobin(order.Config) (node.Order, error) { return nil, nil }
+// roundRobin leaves a node its default engine.
+func roundRobin(hosted.Config) (*node.Engine, error) { return nil, nil }
 
-var protocols = map[string]agreeing{"leaders": roundRobin, "tendermint": order.Tendermint, "raft": order.Raft}
+func raftEngine(c hosted.Config) (*node.Engine, error) { return hosted.New(raft.Protocol(), c) }
 
-// cluster is a network of nodes with the coin ledger, whose Config.Order is set.
+func tendermintEngine(c hosted.Config) (*node.Engine, error) {
+	return hosted.New(tendermint.Protocol(), c)
+}
+
+var protocols = map[string]agreeing{"leaders": roundRobin, "tendermint": tendermintEngine, "raft": raftEngine}
+
+// cluster is a network of nodes with the coin ledger.
 type cluster struct {
 	*nodetest.Cluster[coin.State, coin.Transfer]
 	*require.Assertions
@@ -50,7 +56,7 @@ func simulateSeeds(t *testing.T, seeds, n int, agree agreeing, body func(c *clus
 			c.fund(n, 1000)
 			c.Tune = func(_ int, cfg *core.Config, e *catalog.EngineConfig) {
 				var err error
-				cfg.Order, err = agree(order.Config{Genesis: e.Genesis, Key: e.Key, Store: e.Store})
+				cfg.Engine, err = agree(hosted.Config{Genesis: e.Genesis, Key: e.Key, Store: e.Store})
 				c.NoError(err)
 			}
 			body(c)

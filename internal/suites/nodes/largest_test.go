@@ -1,4 +1,4 @@
-package order_test
+package nodes
 
 import (
 	"encoding/binary"
@@ -9,7 +9,6 @@ import (
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
 )
 
 // padded is a ledger whose bodies are as large as bodies can be: the inner one's, zeros, and its length.
@@ -35,7 +34,7 @@ func bare(b chain.Block) chain.Block {
 
 // TestLargestBlocks: members agree on blocks with the largest bodies that there are.
 func TestLargestBlocks(t *testing.T) {
-	for name, agree := range map[string]agreeing{"tendermint": order.Tendermint, "raft": order.Raft} {
+	for name, agree := range map[string]agreeing{"tendermint": tendermintEngine, "raft": raftEngine} {
 		if !long.Runs(name, "raft") {
 			continue
 		}

@@ -1,6 +1,4 @@
-package order_test
-
-//lint:file-ignore SA1019 this package implements the deprecated node.Order
+package nodes
 
 import (
 	"context"
@@ -20,7 +18,7 @@ import (
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
+	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/scenario"
@@ -54,8 +52,8 @@ func nodeCampaigns() map[string]campaign.Protocol {
 	}
 	return map[string]campaign.Protocol{
 		"leaders":    protocol(nil, 2, 3, 3, 4, 4, 5, 7),
-		"raft":       protocol(order.Raft, 2, 3, 3, 4, 4, 5, 7),
-		"tendermint": protocol(order.Tendermint, 3, 4, 4, 4, 4, 5, 7),
+		"raft":       protocol(raftEngine, 2, 3, 3, 4, 4, 5, 7),
+		"tendermint": protocol(tendermintEngine, 3, 4, 4, 4, 4, 5, 7),
 	}
 }
 
@@ -102,7 +100,7 @@ func (w *wholeNodes) run(ctx context.Context, in campaign.Incarnation) (err erro
 		Genesis: w.genesis, K: 500, Ledger: ledger, Store: in.Store, Peers: peers.NewLedger(peers.Config{}),
 		Encode: ledger.encode, Decode: ledger.decode, SnapshotEvery: 10, BodyBytesMax: 32 << 10,
 	}
-	o := order.Config{Genesis: w.genesis, Key: keyOf(i), Store: in.Store, Recent: 5}
+	o := hosted.Config{Genesis: w.genesis, Key: keyOf(i), Store: in.Store, Recent: 5}
 	if r := in.Edit; r != nil {
 		c.SnapshotEvery, c.BodyBytesMax, c.RetryMax = r.IntN(20), 16<<10<<r.IntN(3), time.Second<<r.IntN(4)
 		o.Recent, o.Idle = r.IntN(10), time.Duration(r.IntN(3))*time.Second
@@ -111,7 +109,7 @@ func (w *wholeNodes) run(ctx context.Context, in campaign.Incarnation) (err erro
 		c.Key = o.Key
 	} else {
 		c.K = 5
-		if c.Order, err = w.agree(o); err != nil {
+		if c.Engine, err = w.agree(o); err != nil {
 			return err
 		}
 	}

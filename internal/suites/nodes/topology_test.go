@@ -1,6 +1,4 @@
-package order_test
-
-//lint:file-ignore SA1019 this package implements the deprecated node.Order
+package nodes
 
 import (
 	"testing"
@@ -11,7 +9,7 @@ import (
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
+	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/p2p/governor"
 )
 
@@ -48,9 +46,9 @@ func TestEveryConnectedTopologyWorks(t *testing.T) {
 // Each member of a ring crashes in turn, the leader among them, and returns behind the log.
 func TestRaftRoutesAroundCrashes(t *testing.T) {
 	n := long.N(5, 9)
-	simulate(t, n, func(c order.Config) (node.Order, error) {
+	simulate(t, n, func(c hosted.Config) (*node.Engine, error) {
 		c.Recent = 2
-		return order.Raft(c)
+		return raftEngine(c)
 	}, func(c *cluster) {
 		c.Topology(func(i, j int) bool { return j == (i+1)%n })
 		c.Start(c.All()...)
@@ -66,9 +64,9 @@ func TestRaftRoutesAroundCrashes(t *testing.T) {
 	})
 }
 
-// A poll that waits for messages is no load, so members of a large mesh are not throttled.
-func TestRaftPollsAreNotThrottled(t *testing.T) {
-	simulate(t, long.N(7, 16), order.Raft, func(c *cluster) {
+// A session that waits for messages is no load, so members of a large mesh are not throttled.
+func TestRaftMembersAreNotThrottled(t *testing.T) {
+	simulate(t, long.N(7, 16), raftEngine, func(c *cluster) {
 		c.Start(c.All()...)
 		c.converge(20*time.Second, 8, c.All()...)
 		sessions := nodetest.Query(c, c.Node(0).Accounts().Sessions)

@@ -1,4 +1,4 @@
-package order_test
+package nodes
 
 import (
 	"encoding/json"

@@ -1,6 +1,4 @@
-package order_test
-
-//lint:file-ignore SA1019 this package implements the deprecated node.Order
+package nodes
 
 import (
 	"fmt"
@@ -13,7 +11,7 @@ import (
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
+	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/sim/simnet"
 )
 
@@ -21,7 +19,7 @@ import (
 // forward at most 320 transactions per second.
 func TestLinksFullNodeForwardsALoad(t *testing.T) {
 	validators, seconds, rate := long.N(1, 4), long.N(3, 10), long.N(1200, 4000)
-	standby := func(c order.Config) (node.Order, error) { c.Standby = true; return order.Tendermint(c) }
+	standby := func(c hosted.Config) (*node.Engine, error) { c.Standby = true; return tendermintEngine(c) }
 	for _, uplink := range []int{12_500_000, 1_250_000}[:long.N(1, 2)] {
 		t.Run(fmt.Sprint(uplink*8/1e6, " Mbit"), func(t *testing.T) {
 			simulate(t, validators+1, standby, func(c *cluster) {

@@ -1,6 +1,4 @@
-package order_test
-
-//lint:file-ignore SA1019 this package implements the deprecated node.Order
+package nodes
 
 import (
 	"context"
@@ -18,7 +16,7 @@ import (
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
+	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/sim/simnode"
@@ -163,16 +161,16 @@ func (c *cluster) raftLeader() int {
 
 // If the followers skipped the block, they would decide another in its place without the leader.
 func TestRaftMemberStopsAtABlockThatItsLedgerRefuses(t *testing.T) {
-	simulate(t, 3, func(c order.Config) (node.Order, error) {
+	simulate(t, 3, func(c hosted.Config) (*node.Engine, error) {
 		c.Recent = 1 // a restart replays no marker
-		return order.Raft(c)
+		return raftEngine(c)
 	}, func(c *cluster) {
 		ledgers := make([]struct {
 			node.Ledger[coin.State, coin.Transfer]
 		}, 3)
 		c.BeforeStart = func(i int, cfg *core.Config) {
 			ledgers[i].Ledger, cfg.Ledger = cfg.Ledger, &ledgers[i]
-			e := node.EngineOf(cfg.Order) // as in a release whose leader commits blocks without a review
+			e := cfg.Engine // as in a release whose leader commits blocks without a review
 			e.Sessions = slices.DeleteFunc(e.Sessions, func(s node.Session) bool { return s.Protocol.Name == "review" })
 		}
 		c.Start(c.All()...)
@@ -187,7 +185,7 @@ func TestRaftMemberStopsAtABlockThatItsLedgerRefuses(t *testing.T) {
 		c.Sleep(300 * time.Millisecond)
 		c.Crash(leader)
 		for _, i := range followers {
-			c.ErrorIs(c.Ended(i), order.ErrDiverged)
+			c.ErrorIs(c.Ended(i), node.ErrDiverged)
 		}
 		c.Crash(followers...)
 		c.oldLedgers(followers...)
@@ -196,7 +194,7 @@ func TestRaftMemberStopsAtABlockThatItsLedgerRefuses(t *testing.T) {
 			c.At[i].MayFail = true
 		}
 		c.Within(time.Minute, "one stops again", func(tx *stm.Tx) bool {
-			return slices.ContainsFunc(followers, func(i int) bool { return errors.Is(c.At[i].Err(tx), order.ErrDiverged) })
+			return slices.ContainsFunc(followers, func(i int) bool { return errors.Is(c.At[i].Err(tx), node.ErrDiverged) })
 		})
 		c.Crash(followers...)
 		c.oldLedgers()
@@ -233,7 +231,7 @@ func TestWrongClockIsNoViolation(t *testing.T) {
 }
 
 func TestRaftGoesOnAfterALeaderWithAFastClock(t *testing.T) {
-	simulate(t, 1, order.Raft, func(c *cluster) {
+	simulate(t, 1, raftEngine, func(c *cluster) {
 		c.setClock(0, time.Hour)
 		c.Start(0)
 		c.converge(15*time.Second, 2, 0)

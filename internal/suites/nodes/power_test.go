@@ -1,4 +1,4 @@
-package order_test
+package nodes
 
 import (
 	"testing"
@@ -7,14 +7,12 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
-	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/sim/simdisk"
 )
 
 // TestPowerLoss: a block that some node has shown as selected stays decided when the power fails everywhere, although no node has synced it by itself.
 func TestPowerLoss(t *testing.T) {
-	for name, agree := range map[string]func(order.Config) (node.Order, error){"tendermint": order.Tendermint, "raft": order.Raft} {
+	for name, agree := range map[string]agreeing{"tendermint": tendermintEngine, "raft": raftEngine} {
 		t.Run(name, func(t *testing.T) {
 			simulateSeeds(t, long.N(10, 1000), 4, agree, func(c *cluster) {
 				for _, m := range c.At {
