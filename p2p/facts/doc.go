@@ -23,8 +23,7 @@
 // that was not verified, if what Config.Take adds to a [Pool] is the only way into it.
 //
 // A [Pool] is a bounded source for facts that count for a while only. When it is full the oldest are forgotten: who must miss nothing follows a log,
-// which is a Source too, by its own numbers. A node that relays from a Pool sets Limits.GoneMax and lets Config.New refuse what is
-// [Pool.Known], or gossip among full pools never comes to rest.
+// which is a Source too, by its own numbers. A node that relays from a Pool lets Config.New refuse what is [Pool.Known].
 //
 // # Concurrency
 //

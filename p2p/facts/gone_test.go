@@ -3,6 +3,7 @@ package facts
 import (
 	"context"
 	"errors"
+	"math"
 	"testing"
 	"time"
 
@@ -13,16 +14,27 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-func TestKnownRemembersTheLastThatHaveLeft(t *testing.T) {
-	for goneMax, want := range map[int]string{0: "e", 2: "ade", 10: "abcde"} {
-		pool, err := NewPool(t.Context(), Limits{FactsMax: 2, GoneMax: goneMax})
+func TestPoolRemembersFourTimesWhatItHasHeld(t *testing.T) {
+	const letters = "abcdefghijklmnop"
+	for name, c := range map[string]struct {
+		limits      Limits
+		forgetEvery int
+		want        string
+	}{
+		"by FactsMax": {Limits{FactsMax: 2}, 100, "ghijklmnop"},
+		"by BytesMax": {Limits{FactsMax: math.MaxInt, BytesMax: 2}, 100, "ghijklmnop"},
+		"by Forget":   {Limits{}, 3, "defghijklmnop"},
+	} {
+		pool, err := NewPool(t.Context(), c.limits)
 		require.NoError(t, err)
 		known, err := stm.Query(t.Context(), func(tx *stm.Tx) (known string) {
-			for _, letter := range []byte("abcade") { // pushes out a, b, c, and a again
+			for i, letter := range []byte(letters) {
 				pool.Add(tx, Normal, Of([]byte{letter}))
+				if (i+1)%c.forgetEvery == 0 {
+					pool.Forget(tx, func([]byte) bool { return true })
+				}
 			}
-			pool.Forget(tx, func(fact []byte) bool { return fact[0] == 'd' })
-			for _, letter := range []byte("abcdef") {
+			for _, letter := range []byte(letters + "z") {
 				if pool.Known(tx, Of([]byte{letter}).ID) {
 					known += string(letter)
 				}
@@ -30,10 +42,8 @@ func TestKnownRemembersTheLastThatHaveLeft(t *testing.T) {
 			return known
 		})
 		require.NoError(t, err)
-		require.Equal(t, want, known, "GoneMax %d", goneMax)
+		require.Equal(t, c.want, known, name)
 	}
-	_, err := NewPool(t.Context(), Limits{GoneMax: -1})
-	require.ErrorContains(t, err, "GoneMax is -1")
 }
 
 func TestFactThatLeavesTwiceIsRememberedOnce(t *testing.T) {

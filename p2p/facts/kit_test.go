@@ -81,7 +81,6 @@ type node struct {
 
 func newNode(ctx context.Context, l Limits) *node {
 	l.Match = matches
-	l.GoneMax = 1 << 16
 	p, err := NewPool(ctx, l)
 	if err != nil {
 		panic(err)

@@ -25,10 +25,6 @@ type Limits struct {
 	FactsMax int                            // of each urgency, default 4096; then the oldest is forgotten
 	BytesMax int                            // of each urgency, default 16 MiB; likewise
 	Match    func(filter, fact []byte) bool // whether a filter lets a fact pass; nil: every one does
-
-	// GoneMax is how many IDs [Pool.Known] remembers of facts that have left the pool; then the oldest is
-	// forgotten. The default is none. A node that relays needs several times as many as the pool holds.
-	GoneMax int
 }
 
 // Pool is a bounded set of facts, in the order in which they were added: a Source for what a node says and relays. Any task may use it.
@@ -62,9 +58,6 @@ func NewPool(ctx context.Context, l Limits) (*Pool, error) {
 	if l.FactsMax < 1 || l.BytesMax < 1 {
 		return nil, fmt.Errorf("facts: Limits: FactsMax %d and BytesMax %d must be positive", l.FactsMax, l.BytesMax)
 	}
-	if l.GoneMax < 0 {
-		return nil, fmt.Errorf("facts: Limits.GoneMax is %d, must not be negative", l.GoneMax)
-	}
 	if l.Match == nil {
 		l.Match = func(_, _ []byte) bool { return true }
 	}
@@ -77,24 +70,18 @@ func NewPool(ctx context.Context, l Limits) (*Pool, error) {
 	return p, nil
 }
 
-// Has says whether the pool holds a fact.
-func (p *Pool) Has(tx *stm.Tx, id chain.Hash) bool {
-	_, ok := p.places.Get(tx).Get(id)
-	return ok
-}
-
-// Known reports whether the pool holds a fact, or remembers it among the last Limits.GoneMax that were pushed
-// out or forgotten. A node that relays must ask this in Config.New. With Has, full pools take back what they have
-// just pushed out, and pass it around for ever.
+// Known reports whether the pool holds a fact, or remembers that it was pushed out or forgotten. A node that
+// relays asks this in Config.New, or full pools would take back what they have just pushed out, and pass it
+// around for ever. The pool remembers four times as many IDs as it has ever held facts, beside Limits.BytesMax.
 func (p *Pool) Known(tx *stm.Tx, id chain.Hash) bool {
-	return p.Has(tx, id) || p.gone.Get(tx).has(id)
+	_, held := p.places.Get(tx).Get(id)
+	return held || p.gone.Get(tx).has(id)
 }
 
-// remember keeps the ID of a fact that has left, for Known.
+// remember keeps the ID of a fact that is about to leave, for Known. Call it before p.places is set without the
+// fact: the pool is at its fullest then.
 func (p *Pool) remember(tx *stm.Tx, id chain.Hash) {
-	if p.limits.GoneMax > 0 {
-		p.gone.Set(tx, p.gone.Get(tx).with(id, p.limits.GoneMax))
-	}
+	p.gone.Set(tx, p.gone.Get(tx).with(id, goneForEachHeld*p.places.Get(tx).Len()))
 }
 
 // Add says a fact to all who pull, once more if the pool holds it already. One that is larger than the pool is no fact of its.
@@ -134,8 +121,8 @@ func (p *Pool) Forget(tx *stm.Tx, useless func(fact []byte) bool) {
 	for _, l := range p.lanes {
 		for _, f := range l.Get(tx).facts.All() {
 			if useless(f.Raw) {
-				p.forget(tx, f.ID)
 				p.remember(tx, f.ID)
+				p.forget(tx, f.ID)
 			}
 		}
 	}

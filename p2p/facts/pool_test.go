@@ -58,7 +58,8 @@ func TestPoolAgainstModel(t *testing.T) {
 			}
 			for n := range 11 {
 				id := Of(make([]byte, n)).ID
-				require.Equal(t, slices.ContainsFunc(model, func(s said) bool { return s.f.ID == id }), p.Has(tx, id))
+				_, held := p.places.Get(tx).Get(id)
+				require.Equal(t, slices.ContainsFunc(model, func(s said) bool { return s.f.ID == id }), held)
 			}
 			return nil
 		}))
@@ -87,8 +88,9 @@ func TestOversizeFactEvictsNothing(t *testing.T) {
 	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
 		p.Add(tx, Normal, small)
 		p.Add(tx, Normal, large)
-		require.True(t, p.Has(tx, small.ID))
-		require.False(t, p.Has(tx, large.ID))
+		require.Equal(t, 1, p.places.Get(tx).Len())
+		require.True(t, p.Known(tx, small.ID))
+		require.False(t, p.Known(tx, large.ID))
 		return nil
 	}))
 }

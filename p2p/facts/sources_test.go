@@ -100,7 +100,7 @@ func TestPoolNumbersOutlastARestart(t *testing.T) {
 func TestPoolDefaultsAndLowestLimits(t *testing.T) {
 	p, err := NewPool(t.Context(), Limits{})
 	require.NoError(t, err)
-	require.Equal(t, []int{4096, 16 << 20, 0}, []int{p.limits.FactsMax, p.limits.BytesMax, p.limits.GoneMax})
+	require.Equal(t, []int{4096, 16 << 20}, []int{p.limits.FactsMax, p.limits.BytesMax})
 	require.True(t, p.Match([]byte("any"), nil))
 	_, err = NewPool(t.Context(), Limits{FactsMax: 1, BytesMax: 1})
 	require.NoError(t, err)
