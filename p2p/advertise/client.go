@@ -22,17 +22,18 @@ type Config struct {
 	Has  func(tx *stm.Tx, id chain.Hash) bool                                // a body that need not be fetched, or not any more
 	Take func(tx *stm.Tx, from p2p.PeerID, id chain.Hash, body []byte) error // takes one, which Has then knows. It may wait; an error ends the session
 
-	// HedgeAfter is how long a peer has for a body before others may be asked too. The default is 200 ms. It must
-	// exceed a body's time on the slowest link, or the copies starve each other.
+	// HedgeAfter is how long a peer has to begin sending at a good rate before others may be asked too.
+	// The default is 200 ms.
 	HedgeAfter time.Duration
 }
 
 // Client is the fetching side of a node, shared by its sessions.
 type Client struct {
 	cfg    Config
-	leases *gate.Leases[chain.Hash] // of requests under way, at most one a session
+	inflow *stm.Var[inflow]
 
-	essentialLeases *gate.Leases[chain.Hash] // in place of leases for essential peers, which wait for no others
+	public    *claims
+	essential *claims // in place of public for essential peers, which wait for no others
 }
 
 // NewClient makes a client. The error names the first field that is missing or out of range.
@@ -48,7 +49,10 @@ func NewClient(cfg Config) (*Client, error) {
 			return nil, fmt.Errorf("advertise: Config.%s is missing or out of range", f.name)
 		}
 	}
-	return &Client{cfg, gate.NewLeases[chain.Hash]("advertise.leases"), gate.NewLeases[chain.Hash]("advertise.essentialLeases")}, nil
+	return &Client{
+		cfg: cfg, inflow: stm.NewVar(inflow{}).Label("advertise.inflow"),
+		public: newClaims("advertise.public"), essential: newClaims("advertise.essential"),
+	}, nil
 }
 
 // Peer is what one peer has and we may want.
@@ -74,21 +78,30 @@ func (p *Peer) Heard(tx *stm.Tx, id chain.Hash) {
 
 // Fetch runs the initiator's side until ctx or the session ends; it never returns nil.
 func (p *Peer) Fetch(ctx context.Context, c p2p.Conn) error {
+	var r *request // nil between requests
+	c.Stream = metered(c.Stream, func(bytes int) {
+		if r != nil {
+			p.client.received(ctx, r, bytes)
+		}
+	})
 	idle, s := NewInitiator(ctx, c)
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
 	for {
-		leases := p.client.leases
+		from := p.client.public
 		if c.IsTrusted(ctx) {
-			leases = p.client.essentialLeases
+			from = p.client.essential
 		}
-		r, err := p2p.Wait(ctx, s, func(tx *stm.Tx) request { return p.decide(tx, leases) })
+		var err error
+		r, err = p2p.Wait(ctx, s, func(tx *stm.Tx) *request { return p.decide(tx, from) })
 		if err != nil {
 			return err
 		}
-		if len(r.ids) == 0 {
+		if r == nil {
 			continue
 		}
-		if idle, err = p.request(ctx, s, idle, r); err != nil {
+		idle, err = p.request(ctx, s, idle, r)
+		r = nil
+		if err != nil {
 			return err
 		}
 	}
@@ -96,15 +109,20 @@ func (p *Peer) Fetch(ctx context.Context, c p2p.Conn) error {
 
 // request is what a session has decided to ask for, and has leased.
 type request struct {
-	ids   []chain.Hash
+	asked []chain.Hash
+	ids   []chain.Hash // those that may still come
 	lease *gate.Lease[chain.Hash]
-	from  *gate.Leases[chain.Hash]
+	from  *claims
+
+	began   time.Time
+	bytes   int  // received so far
+	renewed bool // the lease is not the first
 }
 
 // decide leases the oldest bodies that the peer has, we want, and nobody else is bringing. It settles what we have, and retries while there is nothing to settle or ask for.
-func (p *Peer) decide(tx *stm.Tx, leases *gate.Leases[chain.Hash]) request {
-	ads, held := p.ads.Get(tx), leases.Held(tx)
-	heldByEssential := p.client.essentialLeases.Held(tx)
+func (p *Peer) decide(tx *stm.Tx, from *claims) *request {
+	ads, held := p.ads.Get(tx), from.leases.Held(tx)
+	heldByEssential := p.client.essential.leases.Held(tx)
 	left := ads.Edit()
 	var ids []chain.Hash
 	for n, id := range ads.All() {
@@ -121,14 +139,14 @@ func (p *Peer) decide(tx *stm.Tx, leases *gate.Leases[chain.Hash]) request {
 	tx.Check(rest.Len() < ads.Len())
 	p.ads.Set(tx, rest)
 	if len(ids) == 0 { // a retry would undo the removals, and Heard would block at AdsMax
-		return request{}
+		return nil
 	}
-	return request{ids, leases.Take(tx, p.client.cfg.HedgeAfter, ids...), leases}
+	return &request{asked: ids, ids: ids, lease: from.leases.Take(tx, p.client.cfg.HedgeAfter, ids...), from: from, began: env.Time(tx)}
 }
 
 // request asks, and takes what comes.
-func (p *Peer) request(ctx context.Context, s *p2p.Session, idle InitiatorIdle, r request) (InitiatorIdle, error) {
-	defer func() { p.settle(ctx, r) }()
+func (p *Peer) request(ctx context.Context, s *p2p.Session, idle InitiatorIdle, r *request) (_ InitiatorIdle, err error) {
+	defer func() { p.settle(ctx, r, err != nil) }()
 	bodies, err := idle.Request(&MsgRequest{IDs: r.ids})
 	for err == nil {
 		var m InitiatorBodiesMsg
@@ -148,9 +166,10 @@ func (p *Peer) request(ctx context.Context, s *p2p.Session, idle InitiatorIdle, 
 }
 
 // settle ends a request. What has not come may be asked for again, should the peer open another session.
-func (p *Peer) settle(ctx context.Context, r request) {
+func (p *Peer) settle(ctx context.Context, r *request, failed bool) {
 	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // cannot fail: it never waits
-		r.from.Release(tx, r.lease)
+		r.from.leases.Release(tx, r.lease)
+		p.client.ended(tx, r, failed)
 		ads := p.ads.Get(tx).Edit()
 		for _, id := range r.ids {
 			ads.Append(id)

@@ -23,7 +23,7 @@ func TestEssentialPeerIgnoresPublicLeases(t *testing.T) {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			p := us.client(time.Hour).Peer()
 			err := stm.Do(ctx, func(tx *stm.Tx) error {
-				p.client.leases.Take(tx, time.Hour, chain.HashOf(body))
+				p.client.public.leases.Take(tx, time.Hour, chain.HashOf(body))
 				p.Heard(tx, chain.HashOf(body))
 				return nil
 			})
