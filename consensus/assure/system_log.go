@@ -3,7 +3,6 @@ package assure
 import (
 	"context"
 	"encoding/binary"
-	"io"
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
@@ -38,7 +37,7 @@ func (s *logSystem) start(in campaign.Incarnation, o logcampaign.Options, m *log
 	c := s.config(in)
 	c.Pace.First = o.Election
 	c.Log = host.LogConfig{
-		Machine: logMachine{m}, Join: in.Joining, Heartbeat: o.Heartbeat, Lease: o.Lease,
+		Machine: m, Join: in.Joining, Heartbeat: o.Heartbeat, Lease: o.Lease,
 		MessageBytes: o.MessageBytes, FlightBytes: o.FlightBytes, SnapshotEvery: o.SnapshotEvery, Trailing: o.Trailing,
 	}
 	if in.Joining {
@@ -50,26 +49,6 @@ func (s *logSystem) start(in campaign.Incarnation, o logcampaign.Options, m *log
 	r, _, err := s.newReplica(in.Node, c)
 	s.replicas[in.Node] = r
 	return logReplica{s, in.Node, r}, err
-}
-
-type logMachine struct{ *logcampaign.Machine }
-
-func (m logMachine) Apply(_ context.Context, index uint64, command []byte) ([]byte, error) {
-	m.Machine.Apply(index, command)
-	return binary.BigEndian.AppendUint64(nil, index), nil
-}
-
-func (m logMachine) OpenSnapshot(ctx context.Context) (host.SnapshotView, error) {
-	state, err := m.Snapshot(ctx)
-	return host.SnapshotBytes(state), err
-}
-
-func (m logMachine) RestoreSnapshot(ctx context.Context, _ uint64, r io.Reader) error {
-	state, err := io.ReadAll(r)
-	if err != nil {
-		return err
-	}
-	return m.Restore(ctx, state)
 }
 
 type logReplica struct {

@@ -1,14 +1,20 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
+	"io"
+	"math"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/consensus/internal/logcore"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
@@ -16,6 +22,7 @@ import (
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/trace"
 )
 
 // testCluster is simulated replicas that a test scripts. Server 0 wins the first election.
@@ -28,12 +35,22 @@ type testCluster struct {
 	padding int // of snapshots
 }
 
-// testServer is one machine. Its state machine is a checksum of the commands, and overwrites every
+// testConfig is what a test may set of a replica.
+type testConfig struct {
+	Options
+	Self          rule.Peer
+	Cluster       []byte
+	SnapshotEvery int
+	Trace         trace.Tracer[rule.Fired]
+}
+
+// testServer is one machine. It runs a replica on a bare core, so that tests can also change the members
+// and pick messages. Its state machine is a checksum of the commands, and overwrites every
 // buffer that it is allowed to.
 type testServer struct {
-	*Replica
+	core     *logcore.Core
 	cluster  *testCluster
-	config   Config
+	config   testConfig
 	disk     *simdisk.Disk
 	cancel   func()
 	exit     error // of Run; nil while it runs
@@ -50,7 +67,7 @@ type inSimulation struct{ *testing.T }
 
 func (inSimulation) FailNow() { panic("assertion failed") }
 
-func script(t *testing.T, servers int, config Config, body func(c *testCluster, s []*testServer)) {
+func script(t *testing.T, servers int, config testConfig, body func(c *testCluster, s []*testServer)) {
 	t.Helper()
 	report := sim.Run(1, func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
@@ -74,8 +91,8 @@ func script(t *testing.T, servers int, config Config, body func(c *testCluster, 
 	require.ErrorIs(t, report.Err, errTold)
 }
 
-func members(n int) Config {
-	return Config{SnapshotEvery: 20, Options: Options{Servers: 1<<n - 1, Trailing: 2}}
+func members(n int) testConfig {
+	return testConfig{SnapshotEvery: 20, Options: Options{Servers: 1<<n - 1, Trailing: 2}}
 }
 
 func (c *testCluster) wait(d time.Duration) { c.NoError(env.Sleep(c.ctx, d)) }
@@ -84,7 +101,7 @@ func (c *testCluster) spawn(f func()) {
 	c.scope.Go("client", func(context.Context) error { f(); return nil })
 }
 
-func (s *testServer) Apply(ctx context.Context, _ Index, command []byte) (any, error) {
+func (s *testServer) Apply(ctx context.Context, _ Index, command []byte) ([]byte, error) {
 	if s.applying != nil {
 		s.applying(ctx)
 	}
@@ -93,26 +110,33 @@ func (s *testServer) Apply(ctx context.Context, _ Index, command []byte) (any, e
 	return nil, s.fail
 }
 
-func (s *testServer) Snapshot(context.Context) ([]byte, error) {
+func (s *testServer) OpenSnapshot(context.Context) (host.SnapshotView, error) {
 	b := fmt.Appendf(make([]byte, s.cluster.padding), "%08x", s.sum)
 	s.cluster.spawn(func() { _ = env.Sleep(s.cluster.ctx, time.Millisecond); clear(b) })
-	return b, nil
+	return host.SnapshotBytes(b), nil
 }
 
-func (s *testServer) Restore(_ context.Context, b []byte) error {
-	defer clear(b)
-	_, err := fmt.Sscanf(string(b[len(b)-8:]), "%x", &s.sum)
+func (s *testServer) RestoreSnapshot(_ context.Context, _ Index, r io.Reader) error {
+	b, err := io.ReadAll(r)
+	if err == nil {
+		_, err = fmt.Sscanf(string(b[len(b)-8:]), "%x", &s.sum)
+	}
 	return err
 }
 
 func (s *testServer) start() {
 	c, config := s.cluster, s.config
-	var err error
-	config.Store, err = s.disk.Open(c.ctx)
+	st, err := s.disk.Open(c.ctx)
 	c.NoError(err)
-	config.Machine, s.sum, s.exit = s, 0, nil
-	s.Replica, err = New(config)
-	c.NoError(err)
+	r := &replica{
+		StateMachine: s, options: config.Options, snapshotEvery: cmp.Or(config.SnapshotEvery, math.MaxInt32),
+		wiring: rule.Wiring{Self: config.Self, Cluster: config.Cluster, Store: st, Trace: config.Trace},
+	}
+	core := logcore.New(logcore.Config{
+		Election: config.orDefault().Election, FlightBytes: config.FlightBytes, ErrStopped: host.ErrStopped,
+		Name: func(_ *stm.Tx, p rule.Peer) string { return p.String() },
+	})
+	s.core, s.sum, s.exit = core, 0, nil
 	c.scope.Go("server", func(ctx context.Context) error {
 		ctx, s.cancel = env.WithCancel(ctx)
 		defer s.cancel()
@@ -120,7 +144,9 @@ func (s *testServer) start() {
 			for _, to := range c.servers {
 				scope.Go("link", func(ctx context.Context) error { return s.send(ctx, to) })
 			}
-			return s.Run(ctx)
+			err := r.RunFixed(ctx, core)
+			core.Stop(ctx, err)
+			return err
 		})
 		return nil
 	})
@@ -132,7 +158,7 @@ func (s *testServer) send(ctx context.Context, to *testServer) error {
 	var raw []byte
 	for {
 		ms, err := stm.Query(ctx, func(tx *stm.Tx) []any {
-			ms := s.Owed(tx, to.config.Self)
+			ms := s.core.Take(tx, to.config.Self)
 			tx.Check(len(ms) > 0)
 			return ms
 		})
@@ -147,7 +173,7 @@ func (s *testServer) send(ctx context.Context, to *testServer) error {
 				continue
 			}
 			_ = env.Sleep(ctx, time.Duration(len(raw))*to.perByte)
-			if err := stm.Do(ctx, func(tx *stm.Tx) error { return to.Receive(tx, s.config.Self, m) }); err != nil {
+			if err := stm.Do(ctx, func(tx *stm.Tx) error { return to.core.Offer(tx, s.config.Self, m) }); err != nil {
 				return err
 			}
 		}
@@ -171,7 +197,7 @@ func (s *testServer) with(first Servers) *testServer {
 	return s
 }
 
-// asReleased deletes the records that the first release did not write.
+// asReleased deletes the records that v0.1.0 did not write.
 func (s *testServer) asReleased() *testServer {
 	c, b := s.cluster, new(store.Batch)
 	for _, name := range []string{"configs", "status", "seen"} {
@@ -189,10 +215,29 @@ func (s *testServer) asReleased() *testServer {
 func (s *testServer) propose(bytes int) error {
 	command := make([]byte, bytes)
 	command[0] = 1
-	defer clear(command)
-	_, err := s.Propose(s.cluster.ctx, command)
+	return s.Propose(s.cluster.ctx, command)
+}
+
+func (s *testServer) Propose(ctx context.Context, command []byte) error {
+	_, err := s.core.Ask(ctx, len(command), func(id uint64) any { return replog.Propose{ID: id, Data: command} })
 	return err
 }
+
+func (s *testServer) Read(ctx context.Context) error {
+	_, err := s.core.Read(ctx)
+	return err
+}
+
+func (s *testServer) Change(ctx context.Context, to Servers) error {
+	_, err := s.core.Ask(ctx, 0, func(id uint64) any { return replog.Reconfigure{ID: id, Voters: to.List()} })
+	return err
+}
+
+func (s *testServer) Transfer(ctx context.Context, to rule.Peer) error {
+	return s.core.Transfer(ctx, to)
+}
+
+func (s *testServer) Applied(tx *stm.Tx) Index { return s.core.Applied.Get(tx) }
 
 func (s *testServer) write(count, bytes int) {
 	for range count {
@@ -203,7 +248,7 @@ func (s *testServer) write(count, bytes int) {
 // leader returns the leader that s names, or -1.
 func (s *testServer) leader() int {
 	return query(s.cluster, func(tx *stm.Tx) int {
-		if p, ok := s.Leader(tx); ok {
+		if p, ok := s.core.Leader(tx); ok {
 			return int(p)
 		}
 		return -1

@@ -1,52 +1,58 @@
-// Package raft replicates a state machine on a few servers of which a minority may crash, from Ongaro's dissertation "Consensus: Bridging
-// Theory and Practice" (2014), as a table of rules named after its sections. Use it among servers that trust each other; for those that do
-// not, there is package tendermint.
+// Package raft replicates a state machine on a few servers of which a minority may crash. It follows
+// Ongaro's dissertation, as a table of rules named after its sections. Use it among servers that trust
+// each other; for those that do not, there is package tendermint. Most programs use it through
+// package service.
 //
 // # Concepts
 //
-// Time is cut into terms, each with at most one leader. The leader puts commands into its log and sends the log to the others; what a
-// majority has on disk is committed, and is applied everywhere in the same order. The rules are in rules_*.go, one file a phase: elections with
-// a question before (section 9.6), replication, snapshots, membership by joint configurations, and what clients ask for. What a turn has to say
-// to a server is one message, however many commands came: [Table] says that entries are owed, not that each be sent.
+// Time is divided into terms, each with at most one leader. The leader appends commands to its log and
+// sends the log to the others. What a majority has on disk is committed, and is applied everywhere in the
+// same order. The rules are in rules_*.go, one file per phase: elections with PreVote (section 9.6),
+// replication, snapshots, membership by joint configurations, and clients' requests. One turn sends a
+// server one message, however many commands have come. A leader's entries leave before its own disk has
+// them (section 10.2.1), and its copy counts once it is durable.
 //
-// [Protocol] is Raft for package host, with member IDs, learners, streamed snapshots, backups and a network. Prefer it for new programs.
-// The rest of this comment describes [Replica], which runs on the same loop with numbered servers.
+// The rules run in three forms:
 //
-// A [Replica] is the table with a disk and a [StateMachine]: [Replica.Propose], [Replica.Read], [Replica.Change], [Replica.Transfer]. The network is
-// the user's: it takes what is owed to a server ([Replica.Owed]), gives it bytes by [Wire], and brings it to [Replica.Receive] there. It may lose,
-// double and reorder, but must know who has sent what. Programs with a host of their own run the Table by rule.Open.
-//
-// A leader's entries leave before its own disk has them (section 10.2.1): its copy counts when it is durable.
+//   - [Protocol] is Raft for package host, with member IDs, learners, streamed snapshots and backups.
+//   - [FixedProtocol] is the form of blockchain nodes. Its members cannot change, and its snapshots travel
+//     in Raft's own messages. It shares neither stores nor clusters with Protocol. [AdoptStore] prepares
+//     the store of a standalone replica for it.
+//   - [Table] is for a host of the program's own, which runs it by rule.Open and encodes its messages by
+//     [Wire]. The network may lose, repeat and reorder them, but must know their senders.
 //
 // # Concurrency
 //
-// A Replica may be used from any task, but Run, which belongs to one. Requests are answered by the leader alone: ask [Replica.Leader].
+// The first two forms return a host.Replica, which any task may use. Only the leader accepts requests.
 //
 // # Errors
 //
-// A failed request matches its outcome under errors.Is. [ErrDeclined]: nothing has happened. [ErrUncertain] and [ErrStopped]: a command may still take
-// effect; to repeat it safely, give it an ID that the state machine recognizes (section 6.3). The error also matches its cause, such as [ErrNotLeader]
-// or [ErrTooLarge]. Run ends with the error of the store or of the state machine, or with [ErrDataLost]. A host of the [Table] receives that as a
-// message whose body is an error.
+// Requests fail with the errors of package replog. A server that has lost acknowledged entries stops with
+// replog.ErrDataLost under Protocol, and otherwise with [ErrDataLost]. A host of the Table receives that as
+// a message whose body is an error.
 //
-// If a write takes more than two election timeouts, a Replica stops sending heartbeats and fails requests with [ErrDiskStalled] until the write
-// completes, so that the other members elect a new leader. The leader of one or two members has no successor, and keeps leading.
+// If a write takes more than two election timeouts, the host stops the leader's heartbeats and fails
+// requests with replog.ErrDiskStalled until the write completes, so that the other members elect a new
+// leader. The leader of one or two members has no successor, and keeps leading.
 //
 // # Limits
 //
-// Never empty a member's store, restore it from a backup or run two copies of a server: it could vote twice, or help to overwrite committed entries.
-// Remove such a server with [Replica.Change], start it with an empty store and no Options.Servers, and add it again. A server refuses to go on if its
-// log is empty though another member knows that it had entries, or if it lacks entries that it has acknowledged to the current leader. That is a
-// safeguard, not a guarantee: it needs a message from a member that knows. A nil Config.Store is for tests, since every restart loses all data.
+// Never empty a member's store, restore it from a backup or run two copies of a server: it could vote
+// twice, or help to overwrite committed entries. A server refuses to go on if its log is empty although
+// another member knows that it had entries, or if it lacks entries that it has acknowledged to the current
+// leader. That is a safeguard and no guarantee, since it needs a message from a member that knows.
 //
-// [ServersMax] numbers for servers, Options.EntryBytes a command, 16,384 entries ahead of what is committed; more is declined. 1024 requests wait;
-// then Propose waits. The last snapshot is held in memory. Servers of earlier releases can neither receive nor open one over [SnapshotBytesMax].
+// There are [ServersMax] server numbers. A leader declines a command over Options.EntryBytes, and any
+// command while 16,384 entries are uncommitted. FixedProtocol holds its last snapshot in memory, and a
+// snapshot of the Table has at most [SnapshotBytesMax].
 //
-// A leader has at most Options.FlightBytes of entries and snapshot in flight to a server, or one entry or piece if that is larger. Beyond that, a server
-// that does not answer gets only empty heartbeats. Links should carry Options.MessageBytes well within one election timeout.
+// A leader has at most Options.FlightBytes of entries and snapshot in flight to a server, or one entry or
+// piece if that is larger. Beyond that, a server that does not answer gets only empty heartbeats. Links
+// should carry Options.MessageBytes well within one election timeout.
 //
-// Leases lean on clocks: in Options.Lease two clocks must not drift apart by as much as Election is longer. Without a lease, clocks matter to progress alone.
-// Election must be longer than the Lease of every server, also while options are being edited.
+// Leases depend on clocks: within Options.Lease, two clocks must drift apart by less than Election
+// exceeds Lease. Election must be longer than the Lease of every server, also while options are being
+// edited. Without a lease, clocks affect only progress.
 //
 // # Costs
 //
@@ -54,12 +60,13 @@
 //
 // # Testing
 //
-// Every state of small worlds is explored (package assure); figure 8, stale reads, disruptive servers and the bug of single-server changes are
-// transcripts. Simulated clusters run under a seeded mix of operational faults, 10,000 seeds with -long, and are checked for agreement,
-// linearizability, progress, traffic and memory. Injected bugs: a disk that lies, no disk, and a state machine that applies late.
+// Package assure explores every state of small models. Figure 8, stale reads, disruptive servers and the
+// bug of single-server changes are transcripts. Simulated clusters of both hosted forms run under a seeded
+// mix of operational faults, and are checked for agreement, linearizability, progress, traffic and memory.
+// The injected bugs are a disk that lies, a disk that keeps nothing, and a state machine that applies late.
 //
 // # Sources
 //
-// Ongaro: Consensus: Bridging Theory and Practice, 2014; sections in the names of the rules. Refused votes need no answer here, and a server that
-// hears from a leader votes for nobody (section 4.2.3), also just after it has started.
+// Ongaro: Consensus: Bridging Theory and Practice, 2014. Refused votes need no answer here, and a server
+// that hears from a leader votes for nobody (section 4.2.3), also just after it has started.
 package raft

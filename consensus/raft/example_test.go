@@ -4,34 +4,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/raft"
-	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
-// sum is a state machine: commands are added up.
-type sum struct{ n int }
-
-func (s *sum) Apply(_ context.Context, _ raft.Index, command []byte) (any, error) {
-	s.n += len(command)
-	return s.n, nil
-}
-
-func (s *sum) Snapshot(context.Context) ([]byte, error) { return []byte{byte(s.n)}, nil }
-
-func (s *sum) Restore(_ context.Context, b []byte) error { s.n = int(b[0]); return nil }
-
-// carry is the network: it brings what one replica owes another there.
-func carry(from, to *raft.Replica, a, b rule.Peer) func(ctx context.Context) error {
+// carry is the network: it brings the messages of one replica to another.
+func carry(from, to *host.Replica, sender, receiver consensus.ID) func(ctx context.Context) error {
 	return func(ctx context.Context) error {
 		for {
 			err := stm.Do(ctx, func(tx *stm.Tx) error {
-				ms := from.Owed(tx, b)
-				tx.Check(len(ms) > 0)
-				return to.Receive(tx, a, ms...)
+				messages := from.Take(tx, receiver)
+				tx.Check(len(messages) > 0)
+				return to.Deliver(tx, sender, messages...)
 			})
 			if err != nil {
 				return err
@@ -42,44 +32,46 @@ func carry(from, to *raft.Replica, a, b rule.Peer) func(ctx context.Context) err
 
 var errDone = errors.New("done")
 
+// Three replicas in a simulation, over a transport of the program's own.
 func Example() {
-	err := registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
-		var rs []*raft.Replica
-		for i := range 3 {
-			r, err := raft.New(raft.Config{Self: rule.Peer(i), Machine: new(sum), Options: raft.Options{Servers: raft.SetOf(0, 1, 2), Election: 10 * time.Millisecond}})
+	members := membersAt("a", "b", "c")
+	run := func(ctx context.Context, s *registry.Scope) error {
+		replicas, logs := map[consensus.ID]*host.Replica{}, map[consensus.ID]*host.Log{}
+		for _, m := range members {
+			r, err := raft.Protocol().New(host.Config{
+				Self: m.ID, Store: store.NewMemory(),
+				Log: host.LogConfig{Machine: echoMachine{}, Members: members},
+			})
 			if err != nil {
 				return err
 			}
-			rs = append(rs, r)
+			replicas[m.ID], logs[m.ID] = r, r.Log()
 		}
-		for i, r := range rs {
-			s.Go("replica", r.Run)
-			for j, to := range rs {
-				if i != j {
-					s.Go("network", carry(r, to, rule.Peer(i), rule.Peer(j)))
+		for _, from := range members {
+			s.Go("replica", replicas[from.ID].Run)
+			for _, to := range members {
+				if to != from {
+					s.Go("network", carry(replicas[from.ID], replicas[to.ID], from.ID, to.ID))
 				}
 			}
 		}
-		leader, err := stm.Query(ctx, func(tx *stm.Tx) *raft.Replica {
-			p, ok := rs[0].Leader(tx)
-			tx.Check(ok)
-			return rs[p]
-		})
+		leader, err := leaderAmong(ctx, logs, members)
 		if err != nil {
 			return err
 		}
-		for _, command := range []string{"one", "three"} {
-			n, err := leader.Propose(ctx, []byte(command))
+		for _, command := range []string{"one", "two"} {
+			result, err := leader.Propose(ctx, []byte(command))
 			if err != nil {
 				return err
 			}
-			fmt.Println(n)
+			fmt.Printf("%s\n", result)
 		}
 		return errDone
-	})
-	fmt.Println(err)
+	}
+	if err := sim.Run(1, func(ctx context.Context) error { return registry.Run(ctx, run) }).Err; !errors.Is(err, errDone) {
+		fmt.Println(err)
+	}
 	// Output:
-	// 3
-	// 8
-	// done
+	// one
+	// two
 }

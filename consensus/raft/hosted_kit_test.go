@@ -25,10 +25,10 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// hostedCluster is replicas of Protocol that run their sessions over a simulated network.
+// hostedCluster is replicas on the host that run their sessions over a simulated network.
 type hostedCluster struct {
 	*testCluster
-	protocol host.LogFamily[*Server]
+	protocol host.Protocol
 	net      *simnet.Net
 	nodes    []*hostedNode
 	durable  bool
@@ -59,7 +59,7 @@ func hosted(t *testing.T, body func(c *hostedCluster, leader *hostedNode, others
 	}
 }
 
-func hostedWith(t *testing.T, p host.LogFamily[*Server], durable bool, body func(*hostedCluster, *hostedNode, []*hostedNode)) {
+func hostedWith(t *testing.T, p host.Protocol, durable bool, body func(*hostedCluster, *hostedNode, []*hostedNode)) {
 	report := sim.Run(1, func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
 			c := &hostedCluster{

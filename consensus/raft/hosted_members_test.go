@@ -181,7 +181,9 @@ func TestHostedMemberWithAnotherStoreIsRefused(t *testing.T) {
 		n.reaches(l)
 		n.stop().config.Cluster = chain.Hash{2}
 		refused(host.ErrOtherCluster, "belongs to cluster")
-		n.config.Cluster, c.protocol.Name = chain.Hash{1}, "other"
+		renamed := Protocol()
+		renamed.Name = "other"
+		n.config.Cluster, c.protocol = chain.Hash{1}, renamed
 		refused(host.ErrOtherCluster, "protocol raft")
 		c.protocol = Protocol()
 		disk, synced := n.disk, n.synced

@@ -71,6 +71,6 @@ func TestCrashWhileALargeSnapshotIsStored(t *testing.T) {
 }
 
 func TestHighestServerNumber(t *testing.T) {
-	config := Config{Options: Options{Servers: SetOf(0, 1, rule.Peer(ServersMax-1))}}
+	config := testConfig{Options: Options{Servers: SetOf(0, 1, rule.Peer(ServersMax-1))}}
 	script(t, 2, config, func(_ *testCluster, s []*testServer) { s[0].write(1, 1) })
 }

@@ -8,33 +8,31 @@ import (
 	"math"
 
 	"github.com/synodkit/synod/consensus/canon"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/consensus/internal/logcore"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
 )
 
-// machine adapts a StateMachine to the host's loop.
+// machine adapts a replica's state machine to the host's loop.
 type machine struct {
-	*Replica
+	replica   *replica
+	core      *logcore.Core
 	snapshots *snapshot.Store    // those over SnapshotBytesMax; Meta is the Snapshot without its Data
 	loaded    *stm.Var[Snapshot] // from there, until the rules have it
 	toStore   *stm.Var[Snapshot]
 	taken     Index // of the last snapshot
 }
 
-func openMachine(ctx context.Context, r *Replica) (*machine, error) {
-	st := r.config.Store
-	if st == nil {
-		st = store.NewMemory()
-	}
-	snapshots, err := snapshot.Open(st, "rule/raft.snapshots\x00")
+func openMachine(ctx context.Context, r *replica, core *logcore.Core) (*machine, error) {
+	snapshots, err := snapshot.Open(r.wiring.Store, "rule/raft.snapshots\x00")
 	if err != nil {
 		return nil, err
 	}
 	loaded, err := loadLatest(ctx, snapshots)
-	return &machine{Replica: r, snapshots: snapshots, loaded: stm.NewVar(loaded), toStore: stm.NewVar(Snapshot{})}, err
+	return &machine{replica: r, core: core, snapshots: snapshots, loaded: stm.NewVar(loaded), toStore: stm.NewVar(Snapshot{})}, err
 }
 
 func loadLatest(ctx context.Context, snapshots *snapshot.Store) (Snapshot, error) {
@@ -65,24 +63,39 @@ func (m *machine) Apply(ctx context.Context, at Index, e replog.Entry) (any, err
 	if e.Config != nil || e.ID == 0 {
 		return nil, nil
 	}
-	result, err := m.config.Machine.Apply(ctx, at, bytes.Clone(e.Data))
+	result, err := m.replica.Apply(ctx, at, bytes.Clone(e.Data))
 	if err != nil {
 		return nil, fmt.Errorf("raft: applying entry %d: %w", at, err)
+	}
+	if events := m.replica.events; events.On() {
+		events.Emit(ctx, host.Event{Kind: host.EventDecided, Height: at, Round: m.core.Leadership.Load(ctx).Term})
 	}
 	return result, nil
 }
 
 // Applied takes a snapshot when one is due.
 func (m *machine) Applied(ctx context.Context, at Index) error {
-	if at < m.taken+uint64(m.config.SnapshotEvery) {
+	if at < m.taken+uint64(m.replica.snapshotEvery) {
 		return nil
 	}
-	data, err := m.config.Machine.Snapshot(ctx)
+	data, err := m.save(ctx)
 	if err != nil {
 		return fmt.Errorf("raft: a snapshot: %w", err)
 	}
-	m.taken, data = at, bytes.Clone(data)
+	m.taken = at
 	return stm.Do(ctx, func(tx *stm.Tx) error { m.core.Tell(tx, Snapshot{Index: at, Data: data}); return nil })
+}
+
+// save returns the state machine's snapshot.
+func (m *machine) save(ctx context.Context) ([]byte, error) {
+	view, err := m.replica.OpenSnapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer view.Release()
+	var b bytes.Buffer
+	err = view.Save(ctx, &b)
+	return bytes.Clone(b.Bytes()), err // the rules keep it, so it sheds the buffer's spare room
 }
 
 // BacklogBytes returns what the message counts for while it waits for the state machine. It is
@@ -93,8 +106,7 @@ func (m install) BacklogBytes() int { return min(len(m.Snapshot.Data), SnapshotB
 func (m *machine) Handle(ctx context.Context, message any) error {
 	switch e := message.(type) {
 	case install:
-		m.restoring = e.Snapshot.Index
-		if err := m.config.Machine.Restore(ctx, bytes.Clone(e.Snapshot.Data)); err != nil {
+		if err := m.replica.RestoreSnapshot(ctx, e.Snapshot.Index, bytes.NewReader(e.Snapshot.Data)); err != nil {
 			return err
 		}
 		m.taken = e.Snapshot.Index

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -29,8 +30,8 @@ func TestChangeWaitsForJoinersAndAMajorityOnly(t *testing.T) {
 		s[3].stop()
 		s[4].stop()
 		s[6].stop()
-		c.fails(s[0].Change(c.ctx, SetOf(0, 3, 4)), ErrDeclined, ErrUnreachable)
-		c.fails(s[0].Change(c.ctx, SetOf(0, 1, 2, 5, 6)), ErrDeclined, ErrUnreachable)
+		c.fails(s[0].Change(c.ctx, SetOf(0, 3, 4)), replog.ErrDeclined, replog.ErrUnreachable)
+		c.fails(s[0].Change(c.ctx, SetOf(0, 1, 2, 5, 6)), replog.ErrDeclined, replog.ErrUnreachable)
 		c.wait(2 * time.Second)
 		c.Equal(-1, s[5].leader(), "it no longer hears from the leader")
 		s[0].write(1, 1)
@@ -78,10 +79,10 @@ func TestSnapshotKeepsLaterConfigurations(t *testing.T) {
 func TestTransferReportsWhatHappened(t *testing.T) {
 	script(t, 3, members(3), func(c *testCluster, s []*testServer) {
 		s[2].stop()
-		c.spawn(func() { c.fails(s[0].Transfer(c.ctx, 2), ErrDeclined, ErrUnreachable) })
+		c.spawn(func() { c.fails(s[0].Transfer(c.ctx, 2), replog.ErrDeclined, replog.ErrUnreachable) })
 		c.wait(100 * time.Millisecond)
 		s[0].write(1, 1)
-		c.fails(s[0].Change(c.ctx, 0b11), ErrDeclined, ErrTransferInProgress)
+		c.fails(s[0].Change(c.ctx, 0b11), replog.ErrDeclined, replog.ErrTransferInProgress)
 		c.wait(time.Second)
 
 		c.NoError(s[0].Transfer(c.ctx, 1))
@@ -89,6 +90,6 @@ func TestTransferReportsWhatHappened(t *testing.T) {
 
 		s[2].start()
 		c.drop = func(_, _ rule.Peer, m any) bool { _, is := m.(timeoutNow); return is }
-		c.fails(s[1].Transfer(c.ctx, 2), ErrUncertain, ErrTransferFailed)
+		c.fails(s[1].Transfer(c.ctx, 2), replog.ErrUncertain, replog.ErrTransferFailed)
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim/simdisk"
@@ -64,7 +65,7 @@ func TestLeaderWhoseApplyHangsHandsOver(t *testing.T) {
 		c.wait(time.Second)
 		ctx, cancel := env.WithTimeout(c.ctx, time.Second)
 		defer cancel()
-		c.fails(s[0].Transfer(ctx, 3), ErrDeclined, ErrInvalidTarget)
+		c.fails(s[0].Transfer(ctx, 3), replog.ErrDeclined, replog.ErrInvalidTarget)
 		c.NoError(s[0].Transfer(ctx, 1))
 		s[1].write(1, 1)
 	})

@@ -8,8 +8,8 @@ import (
 )
 
 // Protocol returns Raft for the consensus host, which adds member IDs, learners, streamed snapshots,
-// backups and sessions. Its replicas share neither stores nor clusters with those of [New].
-// In a blockchain node, [FixedProtocol] runs in its place. A node refuses a copy with other rules
+// backups and sessions. Its replicas share neither stores nor clusters with those of [FixedProtocol].
+// In a blockchain node, that form runs in its place. A node refuses a copy with other rules
 // unless its Fixed is nil or it has another name.
 func Protocol() host.LogFamily[*Server] {
 	f := logFamily()

@@ -7,41 +7,38 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 func TestEachCauseHasItsError(t *testing.T) {
 	script(t, 3, members(3), func(c *testCluster, s []*testServer) {
-		c.fails(s[1].Read(c.ctx), ErrDeclined, ErrNotLeader)
-		c.EqualError(s[1].propose(1), "raft: not the leader: the leader is 0")
-		c.fails(s[1].propose(32<<10+1), ErrDeclined, ErrTooLarge)
-		c.fails(s[0].Change(c.ctx, 0), ErrDeclined, ErrInvalidTarget)
+		c.fails(s[1].Read(c.ctx), replog.ErrDeclined, replog.ErrNotLeader)
+		c.ErrorContains(s[1].propose(1), "not the leader: the leader is 0")
+		c.fails(s[0].propose(32<<10+1), replog.ErrDeclined, replog.ErrTooLarge)
+		c.fails(s[0].Change(c.ctx, 0), replog.ErrDeclined, replog.ErrInvalidTarget)
 		for _, to := range []rule.Peer{0, 3, rule.Host} {
-			c.fails(s[0].Transfer(c.ctx, to), ErrDeclined, ErrInvalidTarget)
+			c.fails(s[0].Transfer(c.ctx, to), replog.ErrDeclined, replog.ErrInvalidTarget)
 		}
-		c.ErrorIs(s[0].Run(c.ctx), ErrConfig)
-		c.ErrorIs(stm.Do(c.ctx, func(tx *stm.Tx) error { return s[0].Receive(tx, 1, Snapshot{Index: 9}) }), ErrConfig)
-		c.Empty(query(c, func(tx *stm.Tx) []any { return s[0].Owed(tx, ServersMax) }))
+		c.Empty(query(c, func(tx *stm.Tx) []any { return s[0].core.Take(tx, ServersMax) }))
 
 		canceled, cancel := env.WithCancel(c.ctx)
 		cancel()
-		_, err := s[0].Propose(canceled, []byte("x"))
-		c.ErrorIs(err, context.Canceled)
+		c.ErrorIs(s[0].Propose(canceled, []byte("x")), context.Canceled)
 		c.spawn(func() { _ = s[0].Change(c.ctx, 0b1111) })
 		c.wait(time.Second)
 		c.Zero(s[0].sum)
-		c.fails(s[0].Transfer(c.ctx, 1), ErrDeclined, ErrChangeInProgress)
+		c.fails(s[0].Transfer(c.ctx, 1), replog.ErrDeclined, replog.ErrChangeInProgress)
 
 		c.drop = func(rule.Peer, rule.Peer, any) bool { return true }
 		for range uncommittedMax {
 			c.NoError(stm.Do(c.ctx, func(tx *stm.Tx) error { return s[0].core.Offer(tx, rule.Host, replog.Propose{ID: 1}) }))
 		}
-		c.fails(s[0].propose(1), ErrDeclined, ErrBusy)
+		c.fails(s[0].propose(1), replog.ErrDeclined, replog.ErrBusy)
 	})
 }
 
@@ -50,7 +47,7 @@ func TestCallsAfterRunHasEnded(t *testing.T) {
 		s := all[0]
 		stopped := func(cause error) {
 			for _, err := range []error{s.propose(1), s.Read(c.ctx), s.Change(c.ctx, 1), s.Transfer(c.ctx, 1)} {
-				c.fails(err, ErrStopped, cause)
+				c.fails(err, host.ErrStopped, cause)
 			}
 			c.Equal(-1, s.leader())
 		}
@@ -72,13 +69,13 @@ func TestStalledLeaderGivesWay(t *testing.T) {
 			c.drop = func(from, to rule.Peer, _ any) bool { return from == 2 && to == 0 } // it seems to be down
 			answered := 0
 			for range clients {
-				c.spawn(func() { c.fails(s[0].propose(1), ErrUncertain, ErrDiskStalled); answered++ })
+				c.spawn(func() { c.fails(s[0].propose(1), replog.ErrUncertain, replog.ErrDiskStalled); answered++ })
 				c.wait(time.Millisecond)
 			}
 			c.wait(5 * time.Second)
 			c.Equal(clients, answered)
 			c.Equal(-1, s[0].leader())
-			c.fails(s[0].Read(c.ctx), ErrDeclined, ErrDiskStalled)
+			c.fails(s[0].Read(c.ctx), replog.ErrDeclined, replog.ErrDiskStalled)
 			s[1].write(1, 1)
 			c.wait(6 * time.Second)
 			c.Equal(1, s[0].leader())
@@ -102,28 +99,14 @@ func TestLeaderWhoseStateMachineWaitsForTheDiskGivesWay(t *testing.T) {
 			c.NoError(s[0].disk.Pause(ctx))
 			_ = env.Sleep(ctx, time.Minute)
 		}
-		c.fails(s[0].propose(1), ErrUncertain, ErrDiskStalled)
+		c.fails(s[0].propose(1), replog.ErrUncertain, replog.ErrDiskStalled)
 		c.wait(2 * time.Second)
 		s[1].write(1, 1)
 	})
 }
 
-func TestNewRejectsOptionsThatCannotWork(t *testing.T) {
-	for text, o := range map[string]Options{
-		"Election is 300ns":        {Election: 300},
-		"Heartbeat is 50ns":        {Heartbeat: 50},
-		"Heartbeat is not shorter": {Heartbeat: time.Second},
-		"Lease is not shorter":     {Lease: time.Second},
-		"EntryBytes is 16777217":   {EntryBytes: 16<<20 + 1},
-	} {
-		_, err := New(Config{Options: o, Machine: new(testServer)})
-		require.ErrorIs(t, err, ErrConfig)
-		require.ErrorContains(t, err, text)
-	}
-}
-
 func TestExtremeOptionsWork(t *testing.T) {
-	const most = math.MaxInt
+	const most, entryBytesMax = math.MaxInt, store.BatchBytesMax / 2
 	for name, x := range map[string]struct {
 		Options
 		commands, bytes int
@@ -134,7 +117,7 @@ func TestExtremeOptionsWork(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			x.Servers = SetOf(0)
-			script(t, 2, Config{Options: x.Options, SnapshotEvery: 20}, func(c *testCluster, s []*testServer) {
+			script(t, 2, testConfig{Options: x.Options, SnapshotEvery: 20}, func(c *testCluster, s []*testServer) {
 				c.padding = 1000
 				for range x.commands {
 					c.spawn(func() { s[0].write(1, x.bytes) })

@@ -10,8 +10,8 @@ type hosting uint8
 
 const (
 	ownHost      hosting = iota // a user of Table: Standing and Committed; snapshots travel in the rules' messages
-	replicaHost                 // a Replica: package replog; snapshots travel in the rules' messages
-	protocolHost                // a host.Replica: package replog; the hosts move snapshots
+	replicaHost                 // FixedProtocol: package replog; snapshots travel in the rules' messages
+	protocolHost                // Protocol: package replog; the hosts move snapshots
 )
 
 func (s *server) reportLeader(tx *rule.Tx) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -24,7 +25,7 @@ func TestFirstConfigurationIsDurable(t *testing.T) {
 				s[2].stop()
 				s[1].with(SetOf(1)).start()
 				c.wait(3 * time.Second)
-				c.ErrorIs(s[1].propose(1), ErrNotLeader)
+				c.ErrorIs(s[1].propose(1), replog.ErrNotLeader)
 				s[2].with(0).start()
 				c.wait(4 * time.Second)
 				c.NotEqual(-1, s[1].leader())
@@ -125,7 +126,7 @@ func TestEmptiedMemberDoesNotElectOneThatIsBehind(t *testing.T) {
 }
 
 func TestMemberThatStartsLateHasLostNothing(t *testing.T) {
-	script(t, 3, Config{}, func(c *testCluster, s []*testServer) {
+	script(t, 3, testConfig{}, func(c *testCluster, s []*testServer) {
 		s[2].stop()
 		s[0].stop().with(0b111).start()
 		s[1].stop().with(0b111).start()
@@ -138,7 +139,7 @@ func TestMemberThatStartsLateHasLostNothing(t *testing.T) {
 	})
 }
 
-// A server of the first release ignores the notices and keeps rejecting.
+// The notices are lost, so the server keeps rejecting.
 func TestLeaderIsIdleBesideAnEmptiedMemberThatKeepsRunning(t *testing.T) {
 	script(t, 3, members(3), func(c *testCluster, s []*testServer) {
 		c.drop = func(_, _ rule.Peer, m any) bool { _, notice := m.(received); return notice }

@@ -35,7 +35,7 @@ func (s *server) whyDeclined(tx *rule.Tx, m replog.Request) replog.Declined {
 	switch m := m.(type) {
 	case replog.Propose:
 		if len(m.Data) > s.options.EntryBytes {
-			return declined(id, replog.ErrTooLarge, tooLargeFormat, len(m.Data), s.options.EntryBytes)
+			return declined(id, replog.ErrTooLarge, "%d bytes, limit is %d (Options.EntryBytes)", len(m.Data), s.options.EntryBytes)
 		}
 		if !s.handingOver(tx) {
 			return declined(id, replog.ErrBusy, "%d, limit is %d", s.log.Last(tx)-s.commitIndex.Get(tx), uncommittedMax)

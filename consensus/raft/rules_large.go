@@ -7,8 +7,8 @@ import (
 )
 
 // largeSnapshot is the state for snapshots that do not fit into a turn's batch. The rules hand such
-// a snapshot to their Replica, and use it once that has stored it. Smaller ones keep the stored
-// form of the first release. Its methods accept a nil receiver.
+// a snapshot to their replica, and use it once that has stored it. Smaller ones are stored
+// with the rules' state. Its methods accept a nil receiver.
 type largeSnapshot struct {
 	inUse   *rule.Var[bool]   // Server.snapshot lacks its Data. Never written before the first large snapshot
 	data    *rule.Var[[]byte] // that Data
@@ -16,10 +16,10 @@ type largeSnapshot struct {
 }
 
 type (
-	// storeLarge asks the Replica to keep this snapshot in place of older ones. Without Data it
+	// storeLarge asks the replica to keep this snapshot in place of older ones. Without Data it
 	// only says that the older ones are obsolete.
 	storeLarge struct{ Snapshot }
-	// storedLarge is the newest snapshot that the Replica has stored, if any. It is also the first
+	// storedLarge is the newest snapshot that the replica has stored, if any. It is also the first
 	// message after a start.
 	storedLarge struct{ Snapshot }
 )
@@ -44,7 +44,7 @@ func (l *largeSnapshot) divert(tx *rule.Tx, snap Snapshot) bool {
 	return true
 }
 
-// missing reports whether the data of the current snapshot is still to come from the Replica.
+// missing reports whether the data of the current snapshot is still to come from the replica.
 func (l *largeSnapshot) missing(tx *rule.Tx) bool {
 	return l != nil && l.inUse.Get(tx) && l.data.Get(tx) == nil
 }

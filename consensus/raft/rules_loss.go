@@ -10,7 +10,7 @@ import (
 
 // An emptied store looks like a new one, so only other servers can tell that data was lost. They
 // send two kinds of notice, and the receiver compares them with its log. Both are encoded as a
-// received message whose Index no snapshot has: servers that predate them decode and ignore that.
+// received message whose Index no snapshot has.
 const (
 	// seenNotice has in Offset the servers that are known to have stored an entry. It holds in
 	// every term, so its Term is 0.
@@ -158,6 +158,9 @@ func (s *server) dataLost(evidence string) error {
 	if s.hosting == protocolHost {
 		return fmt.Errorf("%w: %s; remove this member, then add it again with an empty store and Join", replog.ErrDataLost, evidence)
 	}
-	return fmt.Errorf("%w: %s; remove server %d with Change, start it with an empty store and no Options.Servers, then add it again",
+	if s.hosting == replicaHost {
+		return fmt.Errorf("%w: %s; recover this member from a copy of another one's store (host.Recover)", ErrDataLost, evidence)
+	}
+	return fmt.Errorf("%w: %s; remove server %d, start it with an empty store and no Options.Servers, then add it again",
 		ErrDataLost, evidence, s.self)
 }

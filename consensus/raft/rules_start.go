@@ -10,7 +10,7 @@ import (
 type status uint8
 
 const (
-	unrecorded status = iota // the store is new, or was written before there was a status
+	unrecorded status = iota // the store is new, or v0.1.0 wrote it, the last release without a status
 	voter
 	joining // began with an empty store outside the first configuration, and has not caught up
 	lost    // lacks entries that it has acknowledged

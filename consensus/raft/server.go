@@ -51,7 +51,7 @@ type server struct {
 	halted      *rule.Var[bool]
 	members     *rule.Var[Servers] // voters and learners, as the host has last listed them
 	rejected    *rule.Var[rejection]
-	large       *largeSnapshot // nil unless the host is a Replica
+	large       *largeSnapshot // nil unless hosting is replicaHost
 
 	// Of a leader.
 	peers  []*rule.Var[progress]

@@ -4,10 +4,12 @@ import (
 	"context"
 	"encoding/binary"
 	"hash/crc32"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"time"
 
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/registry"
@@ -124,23 +126,28 @@ type Machine struct {
 	sum     uint32
 }
 
-// Apply carries out a command and reports it to the oracles.
-func (sv *Machine) Apply(at uint64, command []byte) {
+// Apply carries out a command and reports it to the oracles. The result is its index, in 8 bytes.
+func (sv *Machine) Apply(_ context.Context, at uint64, command []byte) ([]byte, error) {
 	sv.last, sv.sum = at, crc32.Update(sv.sum, crc32.IEEETable, command)
 	sv.system.cluster.Decided(sv.node, at, slices.Concat(binary.BigEndian.AppendUint32(nil, sv.sum), command))
 	sv.system.recordOutcome(command, at)
+	return binary.BigEndian.AppendUint64(nil, at), nil
 }
 
-// Snapshot returns the state, padded to the size that the plan asks for.
-func (sv *Machine) Snapshot(context.Context) ([]byte, error) {
-	b := make([]byte, 8+sv.system.cluster.StateBytes+4)
+// OpenSnapshot returns the state, padded to the size that the plan asks for.
+func (sv *Machine) OpenSnapshot(context.Context) (host.SnapshotView, error) {
+	b := make(host.SnapshotBytes, 8+sv.system.cluster.StateBytes+4)
 	binary.BigEndian.PutUint64(b, sv.last)
 	binary.BigEndian.PutUint32(b[len(b)-4:], sv.sum)
 	return b, nil
 }
 
-// Restore replaces the state by a snapshot.
-func (sv *Machine) Restore(_ context.Context, b []byte) error {
+// RestoreSnapshot replaces the state by a snapshot.
+func (sv *Machine) RestoreSnapshot(_ context.Context, _ uint64, r io.Reader) error {
+	b, err := io.ReadAll(r)
+	if err != nil {
+		return err
+	}
 	sv.last, sv.sum = binary.BigEndian.Uint64(b), binary.BigEndian.Uint32(b[8+sv.system.cluster.StateBytes:])
 	sv.system.cluster.Reached(sv.node, sv.last)
 	return nil

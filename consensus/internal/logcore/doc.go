@@ -1,6 +1,5 @@
 // Package logcore is the consensus host's loop for crash-tolerant logs. It knows members by number
-// and messages as values. Package host adds identities, encoding and streamed snapshots, and
-// raft.Replica adds its released API.
+// and messages as values. Package host adds identities, encoding and streamed snapshots.
 //
 // # Concepts
 //

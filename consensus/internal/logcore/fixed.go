@@ -2,8 +2,8 @@ package logcore
 
 import "context"
 
-// Fixed is implemented by a host.StateMachine that runs the Core itself, with the store layout and
-// the messages of an earlier release. The host adds member IDs, sessions, status and events.
+// Fixed is implemented by a host.StateMachine that runs the Core itself, with a store layout and
+// messages of its own. The host adds member IDs, sessions, status and events.
 type Fixed interface {
 	// RunFixed runs a claimed Core, whose members are numbered in the order of the configuration.
 	RunFixed(ctx context.Context, c *Core) error

@@ -17,7 +17,7 @@ func Run(ctx context.Context, w io.Writer, drop string) error { return known().R
 func Suite() assure.Suite {
 	s := assure.Suite{Protocol: raft.Protocol(), Rules: checkRules, MoreLatencies: Latencies(), MoreNetworks: assure.Simulations{}}
 	for name, run := range Networks() {
-		s.MoreNetworks["raft.Replica: "+name] = run
+		s.MoreNetworks["fixed members: "+name] = run
 	}
 	return s
 }

@@ -2,11 +2,13 @@ package assure
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/internal/long"
@@ -41,32 +43,32 @@ func (l liar) Apply(ctx context.Context, b *store.Batch, _ store.Durability) (*s
 
 // late is a state machine that answers a command at once, but applies it only with the next one.
 type late struct {
-	raft.StateMachine
+	host.StateMachine
 	at      raft.Index
 	command []byte
 }
 
-func (l *late) Apply(ctx context.Context, at raft.Index, command []byte) (_ any, err error) {
+func (l *late) Apply(ctx context.Context, at raft.Index, command []byte) (_ []byte, err error) {
 	if l.command != nil {
 		_, err = l.StateMachine.Apply(ctx, l.at, l.command)
 	}
 	l.at, l.command = at, command
-	return at, err
+	return binary.BigEndian.AppendUint64(nil, at), err
 }
 
 // The same faults find what is wrong on purpose.
 func TestFaultsFindPlantedBugs(t *testing.T) {
 	for name, x := range map[string]struct {
 		faults campaign.Faults
-		adjust func(*raft.Config)
+		adjust func(*host.Config)
 		want   error
 	}{
-		"a disk that lies":     {campaign.Crashes, func(c *raft.Config) { c.Store = liar{c.Store} }, campaign.ErrDisagreement},
-		"no disk":              {campaign.Crashes, func(c *raft.Config) { c.Store = nil }, raft.ErrDataLost},
-		"a late state machine": {0, func(c *raft.Config) { c.Machine = &late{StateMachine: c.Machine} }, history.ErrNotLinearizable},
+		"a disk that lies":     {campaign.Crashes, func(c *host.Config) { c.Store = liar{c.Store} }, campaign.ErrDisagreement},
+		"no disk":              {campaign.Crashes, func(c *host.Config) { c.Store = store.NewMemory() }, raft.ErrDataLost},
+		"a late state machine": {0, func(c *host.Config) { c.Log.Machine = &late{StateMachine: c.Log.Machine} }, history.ErrNotLinearizable},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := replicaCampaign(x.adjust).Fixed(3, x.faults)
+			p := fixedCampaign(x.adjust).Fixed(3, x.faults)
 			for seed := range uint64(200) {
 				if errors.Is(p.Run(seed).Err, x.want) {
 					t.Log("found by seed", seed)
