@@ -149,10 +149,9 @@ func TestFalseAnswersOnlyWasteBytes(t *testing.T) {
 	}
 }
 
-// Release b2de3a6 subscribes without features, and bans a peer that sends a newer tag.
-func TestAReleasedPeerGetsOnlyRecordsThatItKnows(t *testing.T) {
+func TestAPeerGetsOnlyRecordsThatItHasAnnounced(t *testing.T) {
 	txs, tags := newPool(1000, 250), map[byte]bool{}
-	released := func(i int, f *fake) {
+	featureless := func(i int, f *fake) {
 		if i == 0 {
 			return
 		}
@@ -167,7 +166,7 @@ func TestAReleasedPeerGetsOnlyRecordsThatItKnows(t *testing.T) {
 			}
 		}
 	}
-	simulate(t, plan{nodes: 2, tune: pools(txs, nil), tamper: released}, func(w *world) {
+	simulate(t, plan{nodes: 2, tune: pools(txs, nil), tamper: featureless}, func(w *world) {
 		w.do(func(tx *stm.Tx) { w.nodes[0].decisions.Set(tx, 1) })
 		w.propose(0, txs.block())
 		w.sleep(time.Second)

@@ -316,7 +316,7 @@ func (ps *payloadSet) introduce(hash chain.Hash, own bool, receivers []*sink) {
 		if record != nil {
 			s.send(record)
 		}
-		// An older release would ban us for a recipe (TestAReleasedPeerGetsOnlyRecordsThatItKnows).
+		// A peer without a mempool cannot use a recipe (TestAPeerGetsOnlyRecordsThatItHasAnnounced).
 		if recipe != nil && s.features&featureRecipes != 0 {
 			s.send(recipe)
 		}

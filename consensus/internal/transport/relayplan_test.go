@@ -123,8 +123,8 @@ func TestPeersWithOtherMembersRelayEverything(t *testing.T) {
 	})
 }
 
-func TestAReleasedPeerIsSentNoPlan(t *testing.T) {
-	released := func(i int, f *fake) {
+func TestAPeerThatDoesNotAnnouncePlansIsSentNone(t *testing.T) {
+	planless := func(i int, f *fake) {
 		if i != 1 {
 			return
 		}
@@ -141,7 +141,7 @@ func TestAReleasedPeerIsSentNoPlan(t *testing.T) {
 			}
 		}
 	}
-	simulate(t, plan{nodes: 6, linked: fan, tune: gossipOnly, tamper: released}, func(w *world) {
+	simulate(t, plan{nodes: 6, linked: fan, tune: gossipOnly, tamper: planless}, func(w *world) {
 		w.check(w.promptCopies() == 4, "the relays are %v", w.relaysInFan())
 		w.blamed()
 	})

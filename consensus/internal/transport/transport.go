@@ -141,9 +141,6 @@ func (t *Transport) Sessions() []Session {
 		if k == directKind && t.config.DirectBytesPerSecond > 0 { // we open it, but the peer sets the pace
 			start = t.direct.accounts.Meter(k.protocol().ID())(start)
 		}
-		if k == versionsKind {
-			start = optional(start)
-		}
 		all = append(all, Session{
 			Protocol: k.protocol(),
 			Start:    start,
