@@ -40,10 +40,9 @@ func (a alarm) ringBy(tx *stm.Tx, deadline time.Time) {
 // them, or a peer may have been too far behind to keep them. The interval is capped, so the time to
 // recover does not depend on how long an outage lasted.
 type stallTimer struct {
-	window    *gate.Window
-	pace      consensus.Pacemaker
-	delays    *delays
-	roundTime func(round uint64) time.Duration // nil: three timeouts
+	window *gate.Window
+	pace   consensus.Pacemaker
+	delays *delays
 
 	at    time.Time
 	count uint // of expiries since the last progress
@@ -53,9 +52,6 @@ const stallDoublingsMax = 2
 
 func (t *stallTimer) schedule(now time.Time) {
 	interval := 3 * min(max(t.pace.Timeout(t.window.Round()), time.Millisecond), 24*time.Hour)
-	if t.roundTime != nil {
-		interval = t.roundTime(t.window.Round())
-	}
 	interval += 3 * t.delays.extension()
 	t.at = now.Add(interval << min(t.count, stallDoublingsMax))
 }

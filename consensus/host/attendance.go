@@ -104,7 +104,7 @@ func (s *screener) screenLate(ctx context.Context, in inbox.Input, f *gate.Fact)
 	}
 	attendance.note(author, f, height)
 	if s.evidence.admissible(*epoch, f) { // or else a peer that is still in its view would blame this replica
-		s.evidence.relay.Forward(gate.Signed{Raw: s.family.Format.EncodeFact(f.Fact), Origin: author})
+		s.evidence.relay.Send(gate.Signed{Raw: s.family.Format.EncodeFact(f.Fact), Origin: author})
 	}
 	return errDropped
 }

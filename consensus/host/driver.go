@@ -118,7 +118,7 @@ func (d *factDriver) open(ctx context.Context, shared *snapshot.Keeper) (*lastin
 	c, p, space := &d.config, d.family, d.stored.Space
 	pace := newPacemaker(c.Pace)
 	l := &lasting{
-		relay: relay.New(ctx, relay.Feeds{Facts: d.gossip.feed, Own: p.Own, Relayed: p.Relayed}),
+		relay: relay.New(ctx, d.gossip.feed),
 		backlog: &inbox.Backlog{
 			Facts:     inbox.NewEarly(c.Limits.EarlyBytes, earlyPeersMax),
 			Decisions: inbox.NewEarly(min(catchUpBodiesMax*max(c.Limits.BodyBytes, 1<<20), catchUpBytesMax), catchUpPeersMax),

@@ -83,7 +83,7 @@ func TestOnlyAdmissibleLateVotesAreForwarded(t *testing.T) {
 	}
 	forwards := func(late ...*gate.Fact) bool {
 		out := stm.NewVar(feed.Feed[gate.Signed]{})
-		p := &evidencePool{family: f, config: report.config, log: report.log, report: report, relay: relay.New(ctx, relay.Feeds{Facts: out})}
+		p := &evidencePool{family: f, config: report.config, log: report.log, report: report, relay: relay.New(ctx, out)}
 		p.watch.keep(Epoch{Members: members}, []*gate.Fact{vote(1, 1)})
 		p.beginEpoch(&Epoch{Number: 1, Applied: 1, Members: members}, new(gate.Gate))
 		for _, v := range late {

@@ -66,7 +66,7 @@ func (h *runner) begin(ctx context.Context, c *Config) (err error) {
 	h.evidence.beginEpoch(e, h.gate)
 	h.pacemaker.advance(e.Applied, e.Members, e.thresholds.Witness)
 	h.bodies.BeginEpoch(e.Voting())
-	h.relay.BeginEpoch(h.gate, h.bodies.Get, int(e.Self))
+	h.relay.BeginEpoch(h.gate)
 	h.backlog.ReleaseFacts(func(gate.Position) bool { return true }) // to check their authors
 	wiring := rule.Wiring{Self: e.Self, Cluster: c.Cluster[:], Out: h.link.send, Trace: c.Trace}
 	if e.Voting() { // other replicas sign nothing, so their rules need no store
@@ -383,6 +383,6 @@ func (h *runner) check(ctx context.Context) error {
 	}
 	return errors.Join(
 		h.gate.Check(), h.bodies.Check(), h.log.Check(), h.journal.Check(),
-		h.relay.Check(), h.backlog.Check(), h.decider.check(),
+		h.backlog.Check(), h.decider.check(),
 	)
 }

@@ -190,7 +190,6 @@ func (h *runner) plan(ctx context.Context) error {
 	}
 	h.facts.unsigned.keepBodies(h.bodies)
 	h.watch.trackFetches(h.bodies, h.gate, env.Now(ctx))
-	h.relay.SendCompleted()
 	h.report.discarded(ctx, h.bodies.Sweep())
 	h.report.Waiting = cmp.Or(h.task.busy, h.report.Waiting, h.pacemaker.explainSlowBlock())
 	h.report.cutShort = h.pacemaker.explainMax()

@@ -14,7 +14,7 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// legacySnapshot is how earlier releases stored App.Snapshot. In a manifest, Data is the hash of the parts.
+// legacySnapshot is how releases up to v0.2.0 stored App.Snapshot. In a manifest, Data is the hash of the parts.
 type legacySnapshot struct {
 	_     struct{} `cbor:",toarray"`
 	Tip   []byte

@@ -19,9 +19,9 @@ func rigSigned(m Message) []byte {
 
 // admits reports whether a message is relayed.
 func (r *rig) admits(raw []byte) bool {
-	before := len(r.read(r.replica.Relayed))
+	before := len(r.relayed())
 	r.receive(raw)
-	return len(r.read(r.replica.Relayed)) > before
+	return len(r.relayed()) > before
 }
 
 func TestFaultsAreFoundBeforeTheSignature(t *testing.T) {
@@ -40,20 +40,20 @@ func TestFaultsAreFoundBeforeTheSignature(t *testing.T) {
 		"old height":       {func(m *Message) { m.Height = 1 }, false, nil},
 		"next height":      {func(m *Message) { m.Height = 3 }, false, nil},
 		"far height":       {func(m *Message) { m.Height = 5 }, false, nil},
-		"other epoch":      {func(m *Message) { m.Epoch = 2 }, false, ErrRefused},
-		"no member":        {func(m *Message) { m.Author = 4 }, false, ErrRefused},
+		"other epoch":      {func(m *Message) { m.Epoch = 2 }, false, host.ErrRefused},
+		"no member":        {func(m *Message) { m.Author = 4 }, false, host.ErrRefused},
 		"far round":        {func(m *Message) { m.Round = 17 }, false, nil},
 		"last of window":   {func(m *Message) { m.Round = 16 }, true, nil},
-		"malformed":        {func(m *Message) { m.ValidRound = 1 }, false, ErrMessage},
-		"vote with block":  {func(m *Message) { m.Block = []byte("b") }, false, ErrMessage},
-		"not the proposer": {proposal(2, 1), false, ErrRefused},
-		"another block":    {func(m *Message) { proposal(1, 1)(m); m.Block = []byte("c") }, false, ErrRefused},
-		"no block":         {proposal(1, 0), false, ErrMessage},
+		"malformed":        {func(m *Message) { m.ValidRound = 1 }, false, host.ErrMessage},
+		"vote with block":  {func(m *Message) { m.Block = []byte("b") }, false, host.ErrMessage},
+		"not the proposer": {proposal(2, 1), false, host.ErrRefused},
+		"another block":    {func(m *Message) { proposal(1, 1)(m); m.Block = []byte("c") }, false, host.ErrRefused},
+		"no block":         {proposal(1, 0), false, host.ErrMessage},
 		"oversize":         {proposal(1, 5001), false, nil},
 		"largest":          {proposal(1, 5000), true, nil},
 	} {
 		withRig(t, func(r *rig) {
-			r.config.Limits.BlockBytes = 5000
+			r.config.Limits.BodyBytes = 5000
 			r.start()
 			r.advance(1)
 			m := Message{Kind: Prevote, Height: 2, ValidRound: NoRound}
@@ -95,7 +95,7 @@ func TestEarlyMessagesAreAdmittedInTheirTime(t *testing.T) {
 		far := rigMessages(Prevote, 3, 20, nil, 0)[0]
 		r.False(r.admits(far), "the one validator ahead may be faulty")
 		r.receive(rigMessages(Prevote, 3, 10, nil, 1)...)
-		r.Contains(r.read(r.replica.Relayed), far)
+		r.Contains(r.relayed(), far)
 	})
 }
 
@@ -104,7 +104,7 @@ func TestPolkaIsRepeatedWithItsProposal(t *testing.T) {
 		r.start()
 		polka := rigMessages(Prevote, 1, 0, rigBlock(1), 0, 1)
 		r.receive(slices.Concat(rigMessages(Proposal, 1, 0, rigBlock(1), 0), polka, rigMessages(Prevote, 1, rigSelf, nil, 0, 1))...)
-		relayed := r.read(r.replica.Relayed)
+		relayed := r.relayed()
 		r.ElementsMatch(polka, relayed[len(relayed)-2:])
 	})
 }
@@ -132,7 +132,7 @@ func TestLatePolkaIsProposed(t *testing.T) {
 					r.start()
 				}
 				r.receive(rigMessages(Prevote, 1, rigSelf, nil, 0, 1)...)
-				sent := r.read(r.replica.Since)
+				sent := r.own()
 				i := slices.IndexFunc(sent, func(raw []byte) bool { return decodeContent(raw).Kind == Proposal })
 				r.GreaterOrEqual(i, 0, "it has not proposed")
 				proposal := decodeContent(sent[i])
@@ -172,10 +172,10 @@ func TestFollowerDecidesFromVotes(t *testing.T) {
 		r.config.Sign = nil
 		r.start()
 		r.receive(slices.Concat(rigMessages(Proposal, 1, 0, rigBlock(1), 0), rigMessages(Precommit, 1, 0, rigBlock(1), 2, 0, 1))...)
-		d, err := r.replica.LoadDecision(r.ctx, 1)
+		d, err := r.replica.Decision(r.ctx, 1)
 		r.NoError(err)
-		r.Equal(rigDecision(1, rigBlock(1), 0, 1, 2), d.Bytes())
-		r.Empty(r.read(r.replica.Since))
+		r.Equal(rigDecision(1, rigBlock(1), 0, 1, 2), d)
+		r.Empty(r.own())
 	})
 }
 
@@ -184,7 +184,7 @@ func TestBadCertificatesAreRefused(t *testing.T) {
 		r.start()
 		for i, signers := range [][]int{nil, {0, 1}, {0, 1, 1}, {2, 1, 0}} {
 			r.receive(rigDecision(1, rigBlock(1), signers...))
-			r.ErrorIs(r.blamed[i], ErrRefused)
+			r.ErrorIs(r.blamed[i], host.ErrRefused)
 		}
 		r.Zero(r.verified)
 		r.Zero(r.height())
@@ -211,7 +211,7 @@ func TestJournalOfAnEarlierVersionIsReplayed(t *testing.T) {
 }
 
 func TestEnvelopeFitsTheHostsReserve(t *testing.T) {
-	require.Equal(t, host.EnvelopeBytes, blockBytesMin)
+	require.Equal(t, host.EnvelopeBytes, blockHead+accusedMax*accusationLen)
 }
 
 func FuzzFormat(f *testing.F) {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/store"
 )
 
@@ -42,19 +43,19 @@ func TestSequence(t *testing.T) {
 }
 
 func TestConfigIsChecked(t *testing.T) {
-	ok := Config{Verify: func([]consensus.Claim) []int { return nil }, App: nothing{}, Store: store.NewMemory()}
-	_, err := New(ok)
+	ok := host.Config{Verify: func([]consensus.Claim) []int { return nil }, App: nothing{}, Store: store.NewMemory()}
+	_, err := Protocol().New(ok)
 	require.NoError(t, err)
-	for field, change := range map[string]func(*Config){
-		"Verify": func(c *Config) { c.Verify = nil }, "App": func(c *Config) { c.App = nil }, "Store": func(c *Config) { c.Store = nil },
+	for field, change := range map[string]func(*host.Config){
+		"Verify": func(c *host.Config) { c.Verify = nil }, "App": func(c *host.Config) { c.App = nil }, "Store": func(c *host.Config) { c.Store = nil },
 	} {
 		c := ok
 		change(&c)
-		_, err := New(c)
-		require.ErrorIs(t, err, ErrConfig)
+		_, err := Protocol().New(c)
+		require.ErrorIs(t, err, host.ErrConfig)
 		require.ErrorContains(t, err, field)
 	}
-	r, err := New(ok)
+	r, err := Protocol().New(ok)
 	require.NoError(t, err)
 	require.ErrorIs(t, r.Run(context.Background()), consensus.ErrSet, "nobody is a validator")
 }

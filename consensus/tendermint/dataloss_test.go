@@ -1,6 +1,10 @@
 package tendermint
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/synodkit/synod/consensus/host"
+)
 
 func TestForgottenVoteStopsTheValidator(t *testing.T) {
 	for name, proof := range map[string][]byte{
@@ -12,11 +16,11 @@ func TestForgottenVoteStopsTheValidator(t *testing.T) {
 			withRig(t, func(r *rig) {
 				r.start()
 				r.receive(proof)
-				r.ErrorIs(r.ended(), ErrDataLost)
+				r.ErrorIs(r.ended(), host.ErrDataLost)
 				r.ErrorContains(r.ended(), "VoteFrom")
-				for _, r.config.VoteFrom = range []Height{0, 1} {
+				for _, r.config.VoteFrom = range []uint64{0, 1} {
 					r.start()
-					r.ErrorIs(r.ended(), ErrDataLost)
+					r.ErrorIs(r.ended(), host.ErrDataLost)
 				}
 
 				r.config.VoteFrom = 6
@@ -38,7 +42,7 @@ func TestKnownAndForgedVotesAreNoLoss(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.start()
 		r.True(r.votes())
-		own := r.read(r.replica.Since)
+		own := r.own()
 		r.start()
 		r.receive(own...)
 		for h := range Height(3) {
@@ -57,9 +61,9 @@ func TestRequireState(t *testing.T) {
 		r.config.RequireState = true
 		for range 2 {
 			r.start()
-			r.ErrorIs(r.ended(), ErrDataLost)
+			r.ErrorIs(r.ended(), host.ErrDataLost)
 		}
-		for _, r.config.VoteFrom = range []Height{3, 0} {
+		for _, r.config.VoteFrom = range []uint64{3, 0} {
 			r.start()
 			r.NoError(r.ended())
 			r.False(r.votes())

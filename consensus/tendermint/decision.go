@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 )
 
 // Decision is a block that is final, with the proof: precommits of more than two thirds, all of one round.
@@ -36,7 +37,7 @@ func (d Decision) precommit() []byte {
 // Check returns nil if the certificate proves the decision, given the validators of its height.
 func (d Decision) Check(s *consensus.Set, v consensus.Verifier) error {
 	if d.Height == 0 || d.Round < 0 || len(d.Block) == 0 {
-		return fmt.Errorf("%w: decision %d in round %d", ErrMessage, d.Height, d.Round)
+		return fmt.Errorf("%w: decision %d in round %d", host.ErrMessage, d.Height, d.Round)
 	}
 	content := d.precommit()
 	return d.Certificate.Check(s, consensus.TwoThirds, func(int) []byte { return content }, v)
@@ -62,7 +63,7 @@ func (d Decision) Bytes() []byte {
 // DecodeDecision reads a decision. It keeps b. What it proves is for [Decision.Check] to say.
 func DecodeDecision(b []byte) (Decision, error) {
 	if len(b) < decisionHead || b[0] != decisionKind {
-		return Decision{}, fmt.Errorf("%w: no decision in %d bytes", ErrMessage, len(b))
+		return Decision{}, fmt.Errorf("%w: no decision in %d bytes", host.ErrMessage, len(b))
 	}
 	d := Decision{
 		Epoch:  binary.BigEndian.Uint64(b[1:]),
@@ -73,7 +74,7 @@ func DecodeDecision(b []byte) (Decision, error) {
 	n := int(binary.BigEndian.Uint16(b[21:]))
 	b = b[decisionHead:]
 	if n > consensus.MembersMax || len(b) < n*(2+signatureBytes) {
-		return Decision{}, fmt.Errorf("%w: %d signers in %d bytes", ErrMessage, n, len(b))
+		return Decision{}, fmt.Errorf("%w: %d signers in %d bytes", host.ErrMessage, n, len(b))
 	}
 	for range n {
 		d.Certificate.Signers = append(d.Certificate.Signers, int(binary.BigEndian.Uint16(b)))

@@ -8,6 +8,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule/explore"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/registry"
@@ -35,10 +36,10 @@ func (c *counter) Snapshot(context.Context) (consensus.Snapshot, error) {
 
 func (c *counter) Restore(context.Context, consensus.Snapshot) error { return nil }
 
-// Four validators in one process. What one has to tell, the others are told by a loop over Since; between machines a session does that.
-func ExampleReplica() {
+// Four validators in one process. A loop carries their messages; between machines host.Serve does that.
+func ExampleProtocol() {
 	domain := sign.Domain{Kind: "example", Version: 1, Genesis: chain.HashOf([]byte("example"))}
-	var replicas []*tendermint.Replica
+	var replicas []*host.Replica
 	var keys []sign.PrivateKey
 	var members []consensus.Member
 	for i := range 4 {
@@ -48,8 +49,8 @@ func ExampleReplica() {
 	}
 	app := new(counter)
 	for i, m := range members {
-		c := tendermint.Config{
-			Cluster: domain.Genesis, Validators: members, Self: m.ID, App: new(counter), Store: store.NewMemory(),
+		c := host.Config{
+			Cluster: domain.Genesis, Members: members, Self: m.ID, App: new(counter), Store: store.NewMemory(),
 			Sign: func(content []byte) []byte { return domain.Sign(keys[i], content) },
 			Verify: func(claims []consensus.Claim) (bad []int) {
 				for i, c := range claims {
@@ -64,7 +65,7 @@ func ExampleReplica() {
 		if i == 0 {
 			c.App = app
 		}
-		r, err := tendermint.New(c)
+		r, err := tendermint.Protocol().New(c)
 		if err != nil {
 			fmt.Println(err)
 			return
@@ -92,40 +93,48 @@ func ExampleReplica() {
 	// Output: [payload 1 payload 2 payload 3]
 }
 
-// news is what one replica has for another: messages of the height that it is at, or the next decision for one that is behind.
-type news struct {
-	raw    [][]byte
-	cursor uint64
-	behind tendermint.Height
-}
-
-// connect tells one replica what another has to say.
-func connect(ctx context.Context, from, to *tendermint.Replica) error {
-	var last news
-	for {
-		n, err := stm.Atomically(ctx, func(tx *stm.Tx) (n news, err error) {
-			if h := to.Height(tx) + 1; h <= from.Height(tx) && h > last.behind {
-				return news{nil, last.cursor, h}, nil
+// connect brings one replica the messages of another, or its next decision if it is behind.
+func connect(ctx context.Context, from, to *host.Replica) error {
+	for cursor := uint64(0); ; {
+		var next, missed uint64
+		err := stm.Do(ctx, func(tx *stm.Tx) error {
+			var facts []host.Signed
+			facts, next = from.Feed(tx, cursor)
+			if missed = 0; to.Height(tx) < from.Height(tx) {
+				missed = to.Height(tx) + 1
 			}
-			n.behind = last.behind
-			if n.raw, n.cursor = from.Since(tx, last.cursor); len(n.raw) == 0 {
-				return n, stm.ErrRetry
+			tx.Check(len(facts) > 0 || missed > 0)
+			if len(facts) == 0 {
+				return nil
 			}
-			return n, nil
+			next -= uint64(len(facts) - 1) // one at a time, since the receiver's queue is bounded
+			return to.Receive(tx, "peer", facts[0].Raw, blocksOf(tx, from, facts[0])...)
 		})
 		if err != nil {
 			return err
 		}
-		if d, ok := from.Decision(ctx, n.behind); ok && n.behind > last.behind {
-			n.raw = [][]byte{d.Bytes()}
+		cursor = next
+		if missed == 0 {
+			continue
 		}
-		for _, b := range n.raw {
-			if err := stm.Do(ctx, func(tx *stm.Tx) error { return to.Receive(tx, "peer", b) }); err != nil {
-				return err
-			}
+		decision, err := from.Decision(ctx, missed)
+		if err == nil {
+			err = to.Learn(ctx, "peer", missed, decision)
 		}
-		last = n
+		if err != nil {
+			return err
+		}
 	}
+}
+
+// blocksOf returns the block that a proposal names, if the replica still has it.
+func blocksOf(tx *stm.Tx, r *host.Replica, f host.Signed) (blocks [][]byte) {
+	for _, hash := range f.Bodies {
+		if block, ok := r.Body(tx, hash); ok {
+			blocks = append(blocks, block)
+		}
+	}
+	return blocks
 }
 
 // Every state of one round is explored from the table that runs in production.

@@ -105,8 +105,8 @@ type settings struct {
 	leader func(Height, Round) rule.Peer                 // proposer(h, r)
 	height Height                                        // to begin with
 	window int                                           // rounds beyond one's own in which others are heard
-	times  timeouts
-	paced  func(round uint64) time.Duration // if set, it takes the place of times.propose
+	pace   consensus.Pacemaker                           // of all three timeouts
+	paced  func(round uint64) time.Duration              // if set, it takes the place of pace for the proposal
 	facts  *host.FactKind[slot, said]
 	first  initial
 
@@ -118,8 +118,6 @@ type initial struct {
 	step        step
 	awake, told bool
 }
-
-type timeouts struct{ propose, prevote, precommit consensus.Pacemaker }
 
 // newMachine declares a validator's state.
 func newMachine(s *rule.Space, c settings) *machine {
@@ -237,12 +235,12 @@ func (m *machine) startRound(tx *rule.Tx, r Round) {
 	m.step.Set(tx, propose)
 	m.timeoutPrevote.Stop(tx)
 	m.timeoutPrecommit.Stop(tx)
-	m.arm(tx, m.timeoutPropose, m.settings.times.propose)
+	m.arm(tx, m.timeoutPropose)
 	m.tell(tx)
 }
 
-func (m *machine) arm(tx *rule.Tx, t *rule.Timer, p consensus.Pacemaker) {
-	timeout := p.Timeout
+func (m *machine) arm(tx *rule.Tx, t *rule.Timer) {
+	timeout := m.settings.pace.Timeout
 	if t == m.timeoutPropose && m.settings.paced != nil {
 		timeout = m.settings.paced
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/host"
 )
 
 // Names of the paper: h, r, v.
@@ -93,7 +94,7 @@ func (m Message) Bytes() []byte {
 // DecodeMessage reads one message and checks its form: what can be known of it alone. It keeps b.
 func DecodeMessage(b []byte) (Message, error) {
 	if len(b) < headBytes {
-		return Message{}, fmt.Errorf("%w: %d bytes, at least %d", ErrMessage, len(b), headBytes)
+		return Message{}, fmt.Errorf("%w: %d bytes, at least %d", host.ErrMessage, len(b), headBytes)
 	}
 	m := decodeContent(b[:contentBytes])
 	m.raw = b
@@ -124,7 +125,7 @@ func decodeContent(b []byte) Message {
 
 // form is what no correct validator's message violates.
 func (m Message) form() error {
-	bad := func(what string) error { return fmt.Errorf("%w: %v: %s", ErrMessage, m.Kind, what) }
+	bad := func(what string) error { return fmt.Errorf("%w: %v: %s", host.ErrMessage, m.Kind, what) }
 	switch {
 	case m.Kind < Proposal || m.Kind > Precommit:
 		return bad("unknown")

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 )
 
 func drawMessage(t *rapid.T) Message {
@@ -85,11 +86,11 @@ func TestMalformedMessages(t *testing.T) {
 		change(&v, &p)
 		for _, m := range []Message{v, p} {
 			_, err := DecodeMessage(m.Bytes())
-			require.ErrorIs(t, err, ErrMessage, "%s: %v", what, m)
+			require.ErrorIs(t, err, host.ErrMessage, "%s: %v", what, m)
 		}
 	}
 	_, err := DecodeMessage(vote.Bytes()[1:])
-	require.ErrorIs(t, err, ErrMessage)
+	require.ErrorIs(t, err, host.ErrMessage)
 }
 
 func TestBlocksRoundTrip(t *testing.T) {
@@ -127,7 +128,7 @@ func TestDecisionsRoundTrip(t *testing.T) {
 	})
 	for _, raw := range []string{"", "\x04", strings.Repeat("\x04", decisionHead), strings.Repeat("\x03", 200)} {
 		_, err := DecodeDecision([]byte(raw))
-		require.ErrorIs(t, err, ErrMessage)
+		require.ErrorIs(t, err, host.ErrMessage)
 	}
 }
 

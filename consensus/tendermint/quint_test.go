@@ -14,7 +14,6 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/quinttrace"
-	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/consensus/rule/tabletest"
 )
@@ -50,7 +49,7 @@ func TestQuint(t *testing.T) {
 
 // replayQuint runs each version of the production table, with the proposers of the trace.
 func replayQuint(run quintRun) error {
-	f := protocol(timeouts{}, wire.Options{})
+	f := protocol()
 	e, err := run.Epoch(f, run.Self)
 	for e.Version = 0; err == nil && e.Version <= f.Traits.Version; e.Version++ {
 		t := f.Table(e)

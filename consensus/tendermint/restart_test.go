@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/store"
 )
@@ -27,7 +28,7 @@ func TestReasonsOutliveARestart(t *testing.T) {
 				for range 2 {
 					r.NoError(r.disk.PowerLoss(r.ctx))
 					r.start()
-					r.ElementsMatch(received, r.read(r.replica.Relayed))
+					r.ElementsMatch(received, r.relayed())
 				}
 				r.advance(1)
 				r.Zero(r.keys(keyJournal))
@@ -81,26 +82,26 @@ func TestRestartAfterManyRounds(t *testing.T) {
 		}
 		r.Equal(rounds/4, r.app.prepared, "each of its rounds has a new value")
 		r.start()
-		r.GreaterOrEqual(len(r.read(r.replica.Since)), 2*rounds)
+		r.GreaterOrEqual(len(r.own()), 2*rounds)
 	})
 }
 
 func TestFirstValidatorsAreStored(t *testing.T) {
 	withRig(t, func(r *rig) {
-		alone := r.config.Validators[rigSelf:]
+		alone := r.config.Members[rigSelf:]
 		r.start()
-		r.config.Validators = alone
+		r.config.Members = alone
 		r.start()
-		r.ErrorIs(r.ended(), ErrConfig)
-		r.config.Validators = nil
+		r.ErrorIs(r.ended(), host.ErrConfig)
+		r.config.Members = nil
 		r.start()
 		r.advance(2)
 
-		var b store.Batch // as in a store of an earlier version
+		var b store.Batch // as in a store of v0.1.0
 		b.Delete([]byte(keyGenesis))
 		_, err := r.config.Store.Apply(r.ctx, &b, store.Durable)
 		r.NoError(err)
-		for _, r.config.Validators = range [][]consensus.Member{nil, alone} {
+		for _, r.config.Members = range [][]consensus.Member{nil, alone} {
 			r.sleep(time.Second)
 			r.start()
 			r.True(r.votes())
@@ -134,8 +135,8 @@ func TestLoweringKeepLeavesWhatARestartNeeds(t *testing.T) {
 			r.Equal(h, r.height())
 		}
 		r.Equal(5, r.keys(keyDecision))
-		for h, want := range []error{0: ErrNotDecided, 1: ErrPruned, 10: ErrPruned, 16: ErrNotDecided} {
-			_, err := r.replica.LoadDecision(r.ctx, Height(h))
+		for h, want := range []error{0: host.ErrNotDecided, 1: host.ErrPruned, 10: host.ErrPruned, 16: host.ErrNotDecided} {
+			_, err := r.replica.Decision(r.ctx, uint64(h))
 			if want != nil || h > 10 {
 				r.ErrorIs(err, want, h)
 			}
@@ -174,7 +175,7 @@ func TestWritesOfAHeight(t *testing.T) {
 		counted := countingStore{store.NewMemory(), map[store.Durability]int{}}
 		r.config.Store = counted
 		var err error
-		r.replica, err = New(r.config)
+		r.replica, err = Protocol().New(r.config)
 		r.NoError(err)
 		r.NoError(r.machine.Start(r.ctx, r.replica.Run))
 		r.sleep(time.Millisecond)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha512"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simdisk"
@@ -23,18 +25,18 @@ import (
 type rig struct {
 	*require.Assertions
 	ctx      context.Context
-	config   Config
+	config   host.Config
 	app      *rigApp
 	disk     *simdisk.Disk
 	machine  *simnode.Node
-	replica  *Replica
+	replica  *host.Replica
 	blamed   []error
 	verified int
 }
 
 const rigSelf = 3
 
-// The released layout of the store, and sizes at which the host changes its behaviour.
+// The layout of the store, and sizes at which the host changes its behaviour.
 const (
 	keyGenesis  = "tendermint/genesis"
 	keyDecision = "tendermint/decision/"
@@ -43,7 +45,7 @@ const (
 
 	partBytes = 4 << 20
 	recentMax = 8
-	copiesMax = 4
+	feedMax   = 3 * 64 // facts of two periods, and some repetitions
 )
 
 type rigApp struct {
@@ -79,8 +81,8 @@ func withRig(t *testing.T, test func(r *rig)) {
 			disk: simdisk.New(simdisk.Config{}), machine: simnode.New(ctx, "validator", simnode.Clock{}),
 		}
 		self := fourEqual().At(rigSelf).ID
-		r.config = Config{
-			Validators: fourEqual().Members(), Self: self, App: r.app,
+		r.config = host.Config{
+			Members: fourEqual().Members(), Self: self, App: r.app,
 			Sign: func(content []byte) []byte { return rigSign(self, content) },
 			Verify: func(claims []consensus.Claim) (bad []int) {
 				r.verified += len(claims)
@@ -105,7 +107,7 @@ func (r *rig) start() {
 	var err error
 	r.config.Store, err = r.disk.Open(r.ctx)
 	r.NoError(err)
-	r.replica, err = New(r.config)
+	r.replica, err = Protocol().New(r.config)
 	r.NoError(err)
 	r.NoError(r.machine.Start(r.ctx, r.replica.Run))
 	r.sleep(time.Millisecond)
@@ -124,14 +126,43 @@ func (r *rig) ended() error { return rigQuery(r, r.machine.Err) }
 
 func (r *rig) receive(raws ...[]byte) {
 	for _, raw := range raws {
-		r.NoError(stm.Do(r.ctx, func(tx *stm.Tx) error { return r.replica.Receive(tx, "peer", raw) }))
+		r.NoError(stm.Do(r.ctx, func(tx *stm.Tx) error { return r.deliver(tx, raw) }))
 		r.sleep(time.Millisecond)
 	}
 }
 
-// read returns what a new connection gets from a feed.
-func (r *rig) read(feed func(*stm.Tx, uint64) ([][]byte, uint64)) [][]byte {
-	return rigQuery(r, func(tx *stm.Tx) [][]byte { raw, _ := feed(tx, 0); return raw })
+// deliver hands over the bytes of a Decision, or of a Message with its block.
+func (r *rig) deliver(tx *stm.Tx, raw []byte) error {
+	switch {
+	case isDecision(raw):
+		return r.replica.ReceiveDecision(tx, "peer", raw)
+	case len(raw) >= headBytes && Kind(raw[0]) == Proposal:
+		return r.replica.Receive(tx, "peer", raw[:headBytes], raw[headBytes:])
+	}
+	return r.replica.Receive(tx, "peer", raw)
+}
+
+// own returns the messages of the validator that a new connection gets from the feed.
+func (r *rig) own() [][]byte { return r.feed(func(author int) bool { return author == rigSelf }) }
+
+// relayed is like own for the messages of the others.
+func (r *rig) relayed() [][]byte { return r.feed(func(author int) bool { return author != rigSelf }) }
+
+// feed returns some authors' messages. A proposal has its block, if the validator can serve that.
+func (r *rig) feed(wanted func(author int) bool) [][]byte {
+	return rigQuery(r, func(tx *stm.Tx) (raws [][]byte) {
+		facts, _ := r.replica.Feed(tx, 0)
+		for _, f := range facts {
+			if wanted(authorOf(f.Raw)) {
+				block, _ := r.replica.Body(tx, chain.Hash(decodeContent(f.Raw).Value))
+				if len(f.Bodies) == 0 {
+					block = nil
+				}
+				raws = append(raws, slices.Concat(f.Raw, block))
+			}
+		}
+		return raws
+	})
 }
 
 // keys counts the stored keys with a prefix.
@@ -185,7 +216,7 @@ func (r *rig) advance(to Height) {
 // votes reports whether the validator prevotes at its height when no proposal comes.
 func (r *rig) votes() bool {
 	r.sleep(2 * time.Second)
-	for _, raw := range r.read(r.replica.Since) {
+	for _, raw := range r.own() {
 		if m := decodeContent(raw); m.Kind == Prevote && int(m.Height) == r.height()+1 {
 			return true
 		}

@@ -25,9 +25,9 @@ func TestOnlyARoundWithoutAProposalEndsEarly(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withRig(t, func(r *rig) {
 				pace := consensus.Pacemaker{First: timeout}
-				r.config.Propose, r.config.Prevote, r.config.Precommit = pace, pace, pace
+				r.config.Pace = pace
 				sent := func(k Kind) bool {
-					return slices.ContainsFunc(r.read(r.replica.Since), func(raw []byte) bool { return decodeContent(raw).Kind == k })
+					return slices.ContainsFunc(r.own(), func(raw []byte) bool { return decodeContent(raw).Kind == k })
 				}
 				r.start()
 				if c.proposal != nil {

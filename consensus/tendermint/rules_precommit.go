@@ -14,7 +14,7 @@ func ruleL47() rule.Rule[*machine] {
 		return tx.Given("running", m.running(tx)) &&
 			tx.Given("for the first time", !m.timeoutPrecommit.Armed(tx)) &&
 			tx.Given("2f+1 PRECOMMIT(h,r,*)", m.anyVotes(tx, m.round.Get(tx), Precommit) >= m.quorum())
-	}, func(tx *rule.Tx, m *machine) { m.arm(tx, m.timeoutPrecommit, m.settings.times.precommit) })
+	}, func(tx *rule.Tx, m *machine) { m.arm(tx, m.timeoutPrecommit) })
 }
 
 // running is what "h_p = h" is in the paper: the height has begun and is not decided.

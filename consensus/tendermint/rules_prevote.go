@@ -8,7 +8,7 @@ func ruleL34() rule.Rule[*machine] {
 		return tx.Given("step = prevote", m.step.Get(tx) == prevote) &&
 			tx.Given("for the first time", !m.timeoutPrevote.Armed(tx)) &&
 			tx.Given("2f+1 PREVOTE(h,r,*)", m.anyVotes(tx, m.round.Get(tx), Prevote) >= m.quorum())
-	}, func(tx *rule.Tx, m *machine) { m.arm(tx, m.timeoutPrevote, m.settings.times.prevote) })
+	}, func(tx *rule.Tx, m *machine) { m.arm(tx, m.timeoutPrevote) })
 }
 
 // Lines 36 to 43.

@@ -90,7 +90,7 @@ func ruleL57() rule.Rule[*machine] {
 			tx.Given("timeoutPropose", m.timeoutPropose.Expired(tx))
 	}, func(tx *rule.Tx, m *machine) {
 		if m.settings.awaitsOwnBuild != nil && m.settings.awaitsOwnBuild() {
-			m.arm(tx, m.timeoutPropose, m.settings.times.propose)
+			m.arm(tx, m.timeoutPropose)
 		} else {
 			m.prevotes(tx, Value{})
 		}

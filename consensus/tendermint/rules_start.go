@@ -42,7 +42,7 @@ func ruleAwake() rule.Rule[*machine] {
 	}, func(tx *rule.Tx, m *machine) {
 		m.awake.Set(tx, true)
 		if m.step.Get(tx) == propose {
-			m.arm(tx, m.timeoutPropose, m.settings.times.propose)
+			m.arm(tx, m.timeoutPropose)
 		}
 		m.tell(tx)
 	})

@@ -8,7 +8,6 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/opaque"
-	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -18,7 +17,7 @@ import (
 //go:noinline
 func RoundSpec() host.Spec[*Machine] {
 	return opaque.Spec[Machine](host.Spec[*machine]{
-		Protocol: protocol(timeouts{}, wire.Options{}), FaultyFacts: admissibleFacts, Invariant: locksHold, SwitchInvariant: locksHold,
+		Protocol: protocol(), FaultyFacts: admissibleFacts, Invariant: locksHold, SwitchInvariant: locksHold,
 		Models: []host.Model[*machine]{
 			{
 				Name:    "five rounds, a Byzantine first proposer, two crashes",

@@ -8,12 +8,11 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/internal/ruletest"
-	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 func TestEachQuorumIsOverTwoThirdsOfTheWeight(t *testing.T) {
-	f := protocol(timeouts{}, wire.Options{})
+	f := protocol()
 	block := Block{Height: 1}.Bytes()
 	v, none := valueOf(block), Value{}
 	votes := func(authors []rule.Peer, k Kind, v Value) []any {

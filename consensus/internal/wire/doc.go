@@ -1,5 +1,5 @@
 // Package wire encodes the facts, bodies and decisions of package host. Protocols use the standard
-// [Format], unless they have a released one of their own.
+// [Format], unless they have one of their own.
 //
 // # Concurrency
 //

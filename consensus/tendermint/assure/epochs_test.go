@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
@@ -33,7 +34,7 @@ func (w *network) withMembers(after func(height uint64) []consensus.Member) {
 
 // Validators come, go and change weight at every height; who is none follows. No epoch leaves anything behind in the store.
 func TestValidatorsChange(t *testing.T) {
-	heights := tendermint.Height(long.N(40, 1000))
+	heights := uint64(long.N(40, 1000))
 	r := sim.Run(1, func(ctx context.Context) error {
 		w := newNetwork(ctx, always(unit), 1, 1, 1, 1)
 		w.add("v4", members(1, 1, 1, 1))
@@ -122,7 +123,7 @@ func TestEmptyBlocks(t *testing.T) {
 	for _, x := range []struct {
 		empty time.Duration
 		work  bool
-		want  tendermint.Height // after a minute
+		want  uint64 // after a minute
 	}{{0, false, 200}, {-1, false, 0}, {-1, true, 200}, {10 * time.Second, false, 5}} {
 		r := sim.Run(1, func(ctx context.Context) error {
 			w := newNetwork(ctx, always(unit), 1, 1, 1, 1)
@@ -170,7 +171,8 @@ func TestSnapshots(t *testing.T) {
 			replica := w.nodes[1].up.Load(ctx)
 			_, old := replica.Decision(ctx, 10)
 			_, kept := replica.Decision(ctx, 20)
-			require.Equal(t, []bool{false, true}, []bool{old, kept})
+			require.ErrorIs(t, old, host.ErrPruned)
+			require.NoError(t, kept)
 			for _, n := range w.nodes {
 				if err := n.set(ctx, true); err != nil {
 					return err
@@ -199,11 +201,11 @@ func TestOtherCluster(t *testing.T) {
 		for _, sign := range []func([]byte) []byte{nil, w.nodes[0].config.Sign} {
 			c := w.nodes[0].config
 			c.App, c.Cluster, c.Sign = w.nodes[0].ledger(), chain.HashOf([]byte("another")), sign
-			replica, err := tendermint.New(c)
+			replica, err := tendermint.Protocol().New(c)
 			if err != nil {
 				return err
 			}
-			require.ErrorIs(t, replica.Run(ctx), tendermint.ErrConfig)
+			require.ErrorIs(t, replica.Run(ctx), host.ErrConfig)
 		}
 		return nil
 	})
@@ -226,14 +228,14 @@ func TestCatchUpThroughEpochs(t *testing.T) {
 			}
 			c := late.config
 			c.App = late.ledger()
-			newcomer, err := tendermint.New(c)
+			newcomer, err := tendermint.Protocol().New(c)
 			if err != nil {
 				return err
 			}
-			for h := range tendermint.Height(heights) {
-				d, ok := w.nodes[0].up.Load(ctx).Decision(ctx, h+1)
-				require.True(t, ok)
-				err := stm.Do(ctx, func(tx *stm.Tx) error { return newcomer.Receive(tx, "v0", d.Bytes()) })
+			for h := range uint64(heights) {
+				d, err := w.nodes[0].up.Load(ctx).Decision(ctx, h+1)
+				require.NoError(t, err)
+				err = stm.Do(ctx, func(tx *stm.Tx) error { return newcomer.ReceiveDecision(tx, "v0", d) })
 				if err != nil {
 					return err
 				}

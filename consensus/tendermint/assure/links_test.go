@@ -1,7 +1,5 @@
 package assure
 
-//lint:file-ignore SA1019 this tests the transport of the deprecated Replica
-
 import (
 	"bytes"
 	"context"
@@ -11,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
@@ -29,8 +28,8 @@ func upTo(d time.Duration) func(context.Context) time.Duration {
 	return func(ctx context.Context) time.Duration { return time.Duration(1 + env.Rand(ctx).Int64N(int64(d))) }
 }
 
-// network is replicas in one simulation, joined by links that take time. It uses the transport methods
-// of tendermint.Replica, which the sessions of the host do not.
+// network is replicas in one simulation, joined by links that take time. They use the methods that
+// host.Replica has for a program's own transport, and carry each block inside its proposal.
 type network struct {
 	delay   func(ctx context.Context) time.Duration
 	nodes   []*node
@@ -50,12 +49,12 @@ type event struct {
 type node struct {
 	net    *network
 	at     int
-	config tendermint.Config
+	config host.Config
 	ledger func() *ledger
-	up     *stm.Var[*tendermint.Replica] // nil: down
+	up     *stm.Var[*host.Replica] // nil: down
 	stop   *stm.Var[bool]
 	last   *ledger
-	height *stm.Var[tendermint.Height] // the highest ever
+	height *stm.Var[uint64] // the highest ever
 }
 
 var (
@@ -108,12 +107,12 @@ func newNetwork(ctx context.Context, delay func(context.Context) time.Duration, 
 
 // add makes a node, which may be a second one of a name.
 func (w *network) add(name string, first []consensus.Member) *node {
-	n := &node{net: w, at: len(w.nodes), up: stm.NewVar[*tendermint.Replica](nil), stop: stm.NewVar(false), height: stm.NewVar(tendermint.Height(0))}
+	n := &node{net: w, at: len(w.nodes), up: stm.NewVar[*host.Replica](nil), stop: stm.NewVar(false), height: stm.NewVar(uint64(0))}
 	pace := consensus.Pacemaker{First: 6 * unit, Step: 2 * unit}
 	id := consensus.ID(name)
-	n.config = tendermint.Config{
-		Validators: first, Self: id, Sign: toySign(id), Verify: toyVerify, Store: store.NewMemory(),
-		Propose: pace, Prevote: pace, Precommit: pace,
+	n.config = host.Config{
+		Members: first, Self: id, Sign: toySign(id), Verify: toyVerify, Store: store.NewMemory(),
+		Pace:  pace,
 		Blame: func(ctx context.Context, from string, err error) { _ = w.blame(ctx, fmt.Errorf("%s: %w", from, err)) },
 	}
 	n.ledger = func() *ledger { return &ledger{who: fmt.Sprintf("%s (%d)", name, n.at), node: n} }
@@ -164,7 +163,7 @@ func (n *node) live(ctx context.Context) error {
 		c := n.config
 		n.last = n.ledger()
 		c.App = n.last
-		r, err := tendermint.New(c)
+		r, err := tendermint.Protocol().New(c)
 		if err != nil {
 			return err
 		}
@@ -191,7 +190,7 @@ func (n *node) live(ctx context.Context) error {
 			}
 			return crash
 		})
-		if n.net.faulty[n.at] && errors.Is(err, tendermint.ErrDataLost) {
+		if n.net.faulty[n.at] && errors.Is(err, host.ErrDataLost) {
 			return nil // it has noticed its twin
 		}
 		if !errors.Is(err, crash) {
@@ -224,7 +223,7 @@ type parcel struct {
 
 // ends are the replicas that a connection is between; a new one begins at the beginning.
 type ends struct {
-	from, to *tendermint.Replica
+	from, to *host.Replica
 }
 
 func (l *link) ends(tx *stm.Tx) ends {
@@ -233,10 +232,34 @@ func (l *link) ends(tx *stm.Tx) ends {
 
 // batch is what a link takes from its source at once.
 type batch struct {
-	ends    ends
-	raw     [][]byte
-	next    uint64
-	relayed uint64
+	ends ends
+	raw  [][]byte
+	next uint64
+}
+
+// messagesOf returns a replica's feed from a cursor on, with the block after each proposal.
+func messagesOf(tx *stm.Tx, r *host.Replica, cursor uint64) (raws [][]byte, next uint64) {
+	facts, next := r.Feed(tx, cursor)
+	for _, f := range facts {
+		raw := f.Raw
+		for _, hash := range f.Bodies {
+			block, _ := r.Body(tx, hash)
+			raw = slices.Concat(raw, block)
+		}
+		raws = append(raws, raw)
+	}
+	return raws, next
+}
+
+// receive hands a replica the bytes of a decision, or of a message with its block if it has one.
+func receive(tx *stm.Tx, r *host.Replica, from string, raw []byte) error {
+	if _, err := tendermint.DecodeDecision(raw); err == nil {
+		return r.ReceiveDecision(tx, from, raw)
+	}
+	if m, _ := tendermint.DecodeMessage(raw); m.Kind == tendermint.Proposal && len(m.Block) > 0 {
+		return r.Receive(tx, from, raw[:len(raw)-len(m.Block)], m.Block)
+	}
+	return r.Receive(tx, from, raw)
 }
 
 func (l *link) send(ctx context.Context) error {
@@ -246,12 +269,9 @@ func (l *link) send(ctx context.Context) error {
 			now := batch{ends: l.ends(tx)}
 			if now.ends.from != nil && now.ends.to != nil {
 				if now.ends == was.ends {
-					now.next, now.relayed = was.next, was.relayed
+					now.next = was.next
 				}
-				var others [][]byte
-				now.raw, now.next = now.ends.from.Since(tx, now.next)
-				others, now.relayed = now.ends.from.Relayed(tx, now.relayed)
-				now.raw = slices.Concat(now.raw, others)
+				now.raw, now.next = messagesOf(tx, now.ends.from, now.next)
 			}
 			if len(now.raw) == 0 && now.ends == was.ends {
 				return batch{}, stm.ErrRetry
@@ -310,7 +330,7 @@ func (l *link) deliver(ctx context.Context, raw []byte) error {
 		if e.to == nil || l.to.net.faulty[l.to.at] && byFirstValidator(raw) {
 			return nil
 		}
-		if err := e.to.Receive(tx, string(l.from.config.Self), raw); !errors.Is(err, tendermint.ErrStopped) {
+		if err := receive(tx, e.to, string(l.from.config.Self), raw); !errors.Is(err, host.ErrStopped) {
 			return err
 		}
 		return nil
@@ -330,7 +350,7 @@ func (l *link) catchUp(ctx context.Context) error {
 		if err := env.Sleep(ctx, 5*l.from.net.delay(ctx)); err != nil {
 			return err
 		}
-		next, err := stm.Atomically(ctx, func(tx *stm.Tx) (tendermint.Height, error) {
+		next, err := stm.Atomically(ctx, func(tx *stm.Tx) (uint64, error) {
 			if !ahead(tx) {
 				return 0, nil
 			}
@@ -343,8 +363,8 @@ func (l *link) catchUp(ctx context.Context) error {
 		if next == 0 || r == nil {
 			continue
 		}
-		if d, ok := r.Decision(ctx, next); ok {
-			if err := l.deliver(ctx, d.Bytes()); err != nil {
+		if d, err := r.Decision(ctx, next); err == nil {
+			if err := l.deliver(ctx, d); err != nil {
 				return err
 			}
 		}
@@ -352,7 +372,7 @@ func (l *link) catchUp(ctx context.Context) error {
 }
 
 // reach waits until the nodes have decided a height.
-func (w *network) reach(ctx context.Context, h tendermint.Height, within time.Duration, nodes ...int) error {
+func (w *network) reach(ctx context.Context, h uint64, within time.Duration, nodes ...int) error {
 	ctx, cancel := env.WithTimeout(ctx, within)
 	defer cancel()
 	for _, i := range nodes {
@@ -366,6 +386,6 @@ func (w *network) reach(ctx context.Context, h tendermint.Height, within time.Du
 // byFirstValidator reports whether raw is a message of the validator that has twins. They ignore
 // each other, or they would stop with ErrDataLost before they did any harm.
 func byFirstValidator(raw []byte) bool {
-	m, err := tendermint.DecodeMessage(raw)
-	return err == nil && m.Author == 0
+	m, _ := tendermint.DecodeMessage(raw) // a proposal may lack its block
+	return m.Kind >= tendermint.Proposal && m.Kind <= tendermint.Precommit && m.Author == 0
 }

@@ -35,7 +35,7 @@ func TestInProduction(t *testing.T) {
 	ctx := context.Background()
 	w := signing(newNetwork(ctx, always(0), 1, 1, 1, 1))
 	err := w.run(ctx, func(ctx context.Context) error {
-		return w.reach(ctx, tendermint.Height(long.N(20, 1000)), time.Minute, 0, 1, 2, 3)
+		return w.reach(ctx, uint64(long.N(20, 1000)), time.Minute, 0, 1, 2, 3)
 	})
 	require.NoError(t, err)
 	require.Empty(t, w.blamed.Load(ctx))
@@ -54,7 +54,7 @@ func signing(w *network) *network {
 		ms = append(ms, consensus.Member{ID: n.config.Self, Weight: 1})
 	}
 	for _, n := range w.nodes {
-		n.config.Validators = ms
+		n.config.Members = ms
 	}
 	return w
 }
@@ -86,7 +86,7 @@ func TestHostilePeer(t *testing.T) {
 				err := stm.Do(ctx, func(tx *stm.Tx) error {
 					r := w.nodes[0].up.Get(tx)
 					tx.Check(r != nil)
-					return r.Receive(tx, "mallory", raw)
+					return receive(tx, r, "mallory", raw)
 				})
 				if err != nil {
 					return err
@@ -98,7 +98,7 @@ func TestHostilePeer(t *testing.T) {
 			blamed := w.blamed.Load(ctx)
 			require.Greater(t, len(blamed), 100)
 			for _, err := range blamed {
-				require.ErrorContains(t, err, "mallory: tendermint: ")
+				require.ErrorContains(t, err, "mallory: consensus: ")
 			}
 			return w.reach(ctx, 20, time.Minute, 0, 1, 2, 3)
 		})
@@ -129,7 +129,7 @@ func BenchmarkDecide(b *testing.B) {
 	w := signing(newNetwork(ctx, always(0), 1, 1, 1, 1))
 	b.ReportAllocs()
 	b.ResetTimer()
-	err := w.run(ctx, func(ctx context.Context) error { return w.reach(ctx, tendermint.Height(b.N), time.Hour, 0, 1, 2, 3) })
+	err := w.run(ctx, func(ctx context.Context) error { return w.reach(ctx, uint64(b.N), time.Hour, 0, 1, 2, 3) })
 	if err != nil {
 		b.Fatal(err)
 	}

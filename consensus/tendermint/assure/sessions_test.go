@@ -25,14 +25,10 @@ type feed struct{ of *node }
 func (f feed) From(tx *stm.Tx, u facts.Urgency, at uint64) iter.Seq2[uint64, []byte] {
 	return func(yield func(uint64, []byte) bool) {
 		r := f.of.up.Get(tx)
-		if r == nil || u == facts.Bulk {
+		if r == nil || u != facts.Normal {
 			return
 		}
-		said := r.Since
-		if u == facts.Normal {
-			said = r.Relayed
-		}
-		raw, next := said(tx, at)
+		raw, next := messagesOf(tx, r, at)
 		for i, fact := range raw {
 			if !yield(next-uint64(len(raw)-i), fact) {
 				return
@@ -52,7 +48,7 @@ func (n *node) hears() facts.Config[struct{}] {
 			r := n.up.Get(tx)
 			tx.Check(r != nil)
 			for _, f := range b.Facts {
-				if err := r.Receive(tx, string(b.Peer), f.Raw); err != nil {
+				if err := receive(tx, r, string(b.Peer), f.Raw); err != nil {
 					return err
 				}
 			}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/raft"
-	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/replica"
@@ -44,7 +43,7 @@ func WithWayOut(err error, a *app.App, at Place) error {
 	}
 	for _, loss := range []error{
 		recovery.ErrStale, store.ErrRestored, store.ErrRestoreIncomplete, pebble.ErrCorrupt, home.ErrNoStore,
-		node.ErrStoreLost, raft.ErrDataLost, tendermint.ErrDataLost, host.ErrDataLost,
+		node.ErrStoreLost, raft.ErrDataLost, host.ErrDataLost,
 	} {
 		if !errors.Is(err, loss) {
 			continue

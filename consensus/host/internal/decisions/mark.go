@@ -8,11 +8,12 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// markVersion is the version that a release without rule versions names when it refuses a marked store.
+// markVersion is the version that releases without rule versions, up to v0.2.0, name when they refuse a
+// marked store. v0.8.0 marks its stores too, so the wrapper must stay readable.
 const markVersion = 1000
 
-// markedTip wraps the record of the first tip. It has the fields of a released storedTip, so that a
-// released program gets as far as comparing the version.
+// markedTip wraps the record of the first tip. It has the fields of their storedTip, so that such a
+// release gets as far as comparing the version.
 type markedTip struct {
 	_            struct{} `cbor:",toarray"`
 	Version      uint

@@ -28,7 +28,7 @@ const (
 	SharedSnapshots = "/streamed/"  // those that peers may fetch; see package snapshot
 	LocalSnapshots  = "/local/"     // all others
 
-	// Earlier releases wrote these in place of LocalSnapshots.
+	// Releases up to v0.2.0 wrote these in place of LocalSnapshots.
 	LegacySnapshot = "/snapshot"
 	LegacyManifest = "/manifest" // in place of LegacySnapshot, for a snapshot in parts
 	LegacyParts    = "/part/"    // height, index in 4 bytes
