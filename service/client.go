@@ -121,6 +121,7 @@ func dial(ctx context.Context, s *registry.Scope, c ClientConfig, commands *code
 		watches := newWatchBundler(requests.endpoint, c.Timeout)
 		requests.endpoint = watches
 		s.Go("watches", watches.run)
+		s.Go("idle streams", r.pool.Run)
 		s.Go("requests", func(ctx context.Context) error {
 			defer r.pool.Close(ctx)
 			return requests.run(ctx)

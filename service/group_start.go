@@ -88,6 +88,7 @@ func (g *group) startTasks(s *registry.Scope) {
 	g.watchStores(s)
 	s.Go("barriers", g.barriers.run)
 	s.Go("contacts", g.links.followContacts)
+	s.Go("idle streams", g.links.pool.Run)
 	s.Go("probes", g.prober.run)
 	s.Go("suspension", g.prober.resumeBesideQuorum)
 	s.Go("activation", g.activator.run)

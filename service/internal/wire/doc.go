@@ -16,6 +16,7 @@
 //
 // # Limits
 //
-// A request has at most 5 MiB and a response 10 MiB. A Pool keeps up to 256 idle streams. A
-// Server has its [Limits]. No idle stream keeps the buffer of a message over 16 KiB.
+// A request has at most 5 MiB and a response 10 MiB. A Pool keeps up to 256 idle streams, and
+// two for each peer once they have been idle for two seconds. A Server has its [Limits]. No idle stream keeps
+// the buffer of a message over 16 KiB.
 package wire

@@ -18,8 +18,6 @@ import (
 // ErrNotSent marks the error of a call whose request has certainly not reached the peer.
 var ErrNotSent = errors.New("cannot reach")
 
-const idleMax = 256
-
 // RequestBytes is what a [Server] should admit of one peer. A pool keeps below it, since a server
 // frees the room of a request a little after it has answered.
 const (
@@ -32,7 +30,8 @@ type Pool struct {
 	network  p2p.Network
 	protocol string // its ID
 	hello    Request
-	idle     *stm.Var[[]*stream] // oldest first
+	idle     *stm.Var[[]idleStream] // oldest first
+	crowded  *stm.Var[bool]         // a peer may have more idle streams than keptPerPeer
 	closed   *stm.Var[bool]
 	pending  *stm.Var[persist.Trie[p2p.PeerID, int]] // bytes of large requests
 }
@@ -42,11 +41,12 @@ type stream struct {
 	greeted *stm.Var[bool]
 }
 
-// NewPool returns a pool, which must be closed.
+// NewPool returns a pool, which must be closed. [Pool.Run] must run beside its calls.
 func NewPool(network p2p.Network, name string, digest chain.Hash) *Pool {
 	return &Pool{
 		network: network, protocol: Protocol().ID(), hello: Request{Op: Hello, Name: name, Body: digest[:]},
-		idle: stm.NewVar[[]*stream](nil), closed: stm.NewVar(false), pending: stm.NewVar(persist.Trie[p2p.PeerID, int]{}),
+		idle: stm.NewVar[[]idleStream](nil), crowded: stm.NewVar(false), closed: stm.NewVar(false),
+		pending: stm.NewVar(persist.Trie[p2p.PeerID, int]{}),
 	}
 }
 
@@ -131,7 +131,7 @@ func (p *Pool) take(ctx context.Context, peer p2p.PeerID, address string) (*stre
 				if s.Peer() == peer {
 					p.idle.Set(tx, slices.Concat(idle[:i], idle[i+1:]))
 					gone = s.raw.Gone(tx)
-					return s
+					return s.stream
 				}
 			}
 			return nil
@@ -165,12 +165,13 @@ func (p *Pool) put(ctx context.Context, s *stream) {
 		if p.closed.Get(tx) {
 			return s
 		}
-		idle := append(slices.Clip(p.idle.Get(tx)), s)
+		idle := append(slices.Clip(p.idle.Get(tx)), idleStream{stream: s})
 		if len(idle) > idleMax {
-			surplus, idle = idle[0], idle[1:]
+			surplus, idle = idle[0].stream, idle[1:]
 		}
 		s.greeted.Set(tx, true)
 		p.idle.Set(tx, idle)
+		p.noteCrowding(tx, s.Peer())
 		return surplus
 	})
 	if surplus != nil {
@@ -180,7 +181,7 @@ func (p *Pool) put(ctx context.Context, s *stream) {
 
 // Close frees the idle streams now, and the others when their calls end.
 func (p *Pool) Close(ctx context.Context) {
-	idle, _ := stm.Query(ctx, func(tx *stm.Tx) []*stream { // it does not wait
+	idle, _ := stm.Query(ctx, func(tx *stm.Tx) []idleStream { // it does not wait
 		idle := p.idle.Get(tx)
 		p.idle.Set(tx, nil)
 		p.closed.Set(tx, true)
