@@ -38,7 +38,7 @@ type Stream interface {
 // limit has passed, before it blames the peer.
 type Prober interface {
 	// Probe is nil if the peer's end of the connection answers now. Otherwise it gives up the connection, and the error says how it
-	// ended. It takes a few seconds at most, and ends with the stream. If local limits prevent the probe, the error
+	// ended. It takes a few seconds at most, and ends with the stream. If a limit on streams prevents the probe, the error
 	// says so and the connection stays.
 	Probe() error
 }

@@ -79,7 +79,7 @@ func checkProtocol(p string) error {
 type Transport string
 
 // The transports of NewHost. TCP is secured by TLS or Noise and multiplexed by yamux; QUIC brings its own.
-// Two sessions that are not read can freeze a whole QUIC connection: see docs/networking.md.
+// docs/networking.md compares them.
 const (
 	TCP  Transport = "tcp"
 	QUIC Transport = "quic"

@@ -22,6 +22,9 @@ import (
 
 // Connect dials a multiaddress that ends in /p2p/<peer id> and authenticates the peer. Every call dials: libp2p's own
 // back-off after a failure is not applied, when to try again is the caller's policy. While a connection to the same peer is being closed it waits.
+//
+// An exclusive host of [NewHost] dials only that address, and those of other calls for the same peer that are under
+// way. Any other host also tries the addresses in its peerstore.
 func (n *Network) Connect(ctx context.Context, addr string) (p2p.PeerID, error) {
 	info, err := peer.AddrInfoFromString(addr)
 	switch {
@@ -71,6 +74,9 @@ func (n *Network) dial(ctx context.Context, info *peer.AddrInfo) (network.Conn, 
 		return conn, nil
 	}
 	n.host.Peerstore().AddAddrs(info.ID, info.Addrs, peerstore.TempAddrTTL)
+	if own, ok := n.host.(*ownHost); ok && !n.Shared() { // others who dial on a shared host need all addresses
+		defer own.book.restrict(info.ID, info.Addrs[0])()
+	}
 	conn, err := n.host.Network().DialPeer(n.withoutBackoff(ctx, info.ID, info.Addrs[0]), info.ID)
 	if err == nil && slices.Contains(silent, conn) {
 		return nil, fmt.Errorf("%w on the connection that the host still holds", errNoAnswer)

@@ -27,7 +27,8 @@
 //
 // # Addresses, relays and discovery
 //
-// Connect takes any address that the host can dial, with the peer ID in base58 or CID form. A relay
+// Connect takes any address that the host can dial, with the peer ID in base58 or CID form. An exclusive
+// host of NewHost dials only that address, whichever others the peer has announced. A relay
 // without limits works like any connection. When a direct connection appears, our streams on the relayed
 // one end with p2p.CodeSupplanted, to be opened again. A limited relayed connection carries no sessions
 // and does not count as connected: Connect waits up to 15 s for hole punching if the host does that, and
@@ -51,7 +52,7 @@
 //
 // A probe is the first line of a negotiation on a new stream, which every libp2p host answers; it needs nothing of the peer's protocols.
 // Streams offer it to sessions (p2p.Prober): one that has waited in vain asks whether the peer is there at all, and if not the connection
-// is given up.
+// is given up. If QUIC grants no stream for the probe, any packet counts as an answer, and only QUIC's idle timeout ends the connection.
 //
 // # Streams
 //
@@ -76,10 +77,11 @@
 // goroutine for ever), ignores the resource manager's verdict on protocols, and leaves its peerstore's and resource
 // manager's goroutines behind after Close; the basic host has none of these faults, and identify comes with it. No relay, no
 // ping service, no autonat, no NAT mapping, no address discovery, no metrics unless HostConfig.Metrics is set, no SO_REUSEPORT (with it a port in
-// use would not be noticed). A stream's receive window starts at 512 KiB. Over TCP it grows to 1 MiB at most.
-// Over QUIC libp2p fixes the maximum at 10 MiB per stream and 15 MiB per connection, and charges the
-// growth to the peer's memory limit. On both transports a connection counts against the limits from
-// before its handshake.
+// use would not be noticed). On both transports a stream's receive window starts at 512 KiB and grows to 1 MiB at most,
+// a peer may have HostConfig.StreamsPeerMax streams, and a connection counts against the limits from before its handshake.
+// A QUIC connection also has a window, with room for 64 paused streams, which the resource manager does not count.
+// go-libp2p has no option for QUIC's limits, so NewHost sets a private field. If a later version lacks that field, NewHost
+// fails for a host that listens on QUIC.
 //
 // What wakes an idle host, all of it libp2p's: for each connection QUIC's keep-alive, 15 s after the peer was last heard, or yamux's, 30 s
 // after; for each host what forgets left peers (30 s), old addresses (1 min), spent limits (1 min), unused UDP sockets (QUIC, 30 s), and

@@ -49,6 +49,9 @@ func ReadAnswer(protocol string, r io.Reader, again func(error) bool) error {
 	}
 }
 
+// LimitQUIC is limitQUIC.
+var LimitQUIC = limitQUIC
+
 // Hello is what a well-behaved peer answers.
 func Hello(protocol string) []byte { hello, _ := propose(protocol); return hello }
 

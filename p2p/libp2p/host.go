@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/host/eventbus"
 	"github.com/libp2p/go-libp2p/p2p/host/peerstore/pstoremem"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
+	ma "github.com/multiformats/go-multiaddr"
 )
 
 // NewHost makes a lean host whose connections, streams and memory are bounded. It must be closed.
@@ -41,6 +42,7 @@ type builder struct {
 	key    crypto.PrivKey
 	id     peer.ID
 	limits *reserve
+	book   *addressBook
 	undo   []func() error
 }
 
@@ -72,7 +74,7 @@ func (b *builder) build() (host.Host, error) {
 	if err != nil {
 		return nil, fmt.Errorf("libp2p: host: %w", err)
 	}
-	own := &ownHost{BasicHost: h, addrs: addrs, reserve: b.limits}
+	own := &ownHost{BasicHost: h, addrs: addrs, reserve: b.limits, book: b.book}
 	b.undo = []func() error{own.Close} // closes all the parts
 	if b.cfg.speaks(QUIC) {
 		if own.conns, err = b.addQUIC(sw); err != nil {
@@ -103,11 +105,12 @@ func (b *builder) swarm(bus event.Bus) (*swarm.Swarm, error) {
 	if err != nil {
 		return nil, fmt.Errorf("libp2p: peerstore: %w", err)
 	}
+	b.book = &addressBook{fullPeerstore: store, given: map[peer.ID][]ma.Multiaddr{}}
 	var tracer swarm.MetricsTracer
 	if b.cfg.Metrics != nil {
 		tracer = swarm.NewMetricsTracer(swarm.WithRegisterer(b.cfg.Metrics))
 	}
-	sw, err := swarm.NewSwarm(b.id, store, bus, swarm.WithMetricsTracer(tracer),
+	sw, err := swarm.NewSwarm(b.id, b.book, bus, swarm.WithMetricsTracer(tracer),
 		swarm.WithConnectionGater(gater{b.limits}), swarm.WithResourceManager(b.limits),
 		swarm.WithDialTimeout(b.cfg.DialTimeout), swarm.WithDialTimeoutLocal(b.cfg.DialTimeout),
 		swarm.WithUDPBlackHoleSuccessCounter(nil), swarm.WithIPv6BlackHoleSuccessCounter(nil))

@@ -3,10 +3,8 @@ package libp2p_test
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
 	"math"
 	"net"
-	"os"
 	"sync/atomic"
 	"testing"
 
@@ -107,18 +105,6 @@ func TestQUICHandshakesAreCounted(t *testing.T) {
 		require.Equal(t, 1, during)
 		settle(t, func() bool { return pending() == 0 })
 	})
-}
-
-// libp2p has no option for QUIC's windows, so the package comment must follow its values.
-func TestQUICWindowsAreAsDocumented(t *testing.T) {
-	conns, err := quicreuse.NewConnManager(quic.StatelessResetKey{}, quic.TokenGeneratorKey{})
-	require.NoError(t, err)
-	defer conns.Close()
-	doc, err := os.ReadFile("doc.go")
-	require.NoError(t, err)
-	cfg := conns.ClientConfig()
-	want := fmt.Sprintf("%d MiB per stream and %d MiB per connection", cfg.MaxStreamReceiveWindow>>20, cfg.MaxConnectionReceiveWindow>>20)
-	require.Contains(t, string(doc), want)
 }
 
 func TestHostMetrics(t *testing.T) {

@@ -10,9 +10,11 @@ import (
 
 // speaks reports whether the host needs a transport.
 func (c HostConfig) speaks(t Transport) bool {
-	listensWith := func(addr string) bool { return strings.Contains(addr, "/quic-v1") == (t == QUIC) }
+	listensWith := func(addr string) bool { return isQUIC(addr) == (t == QUIC) }
 	return c.Transport == t || c.DialBoth || slices.ContainsFunc(c.AlsoListen, listensWith)
 }
+
+func isQUIC(addr string) bool { return strings.Contains(addr, "/quic-v1") }
 
 // listenAll opens the listeners of Listen, AlsoListen and DualStack.
 func (c HostConfig) listenAll(sw *swarm.Swarm) error {

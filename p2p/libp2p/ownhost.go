@@ -29,6 +29,7 @@ type ownHost struct {
 	shared atomic.Bool // the program runs protocols of its own here
 
 	reserve *reserve
+	book    *addressBook
 }
 
 // Addrs implements host.Host: in our order, which the basic host would not keep.

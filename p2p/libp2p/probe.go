@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/quic-go/quic-go"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
@@ -101,14 +102,23 @@ func (l *link) condemned(err error) []*link {
 }
 
 // roundTrip asks for what every libp2p host answers on a new stream, whichever protocols it speaks: the first line of a negotiation. A
-// stream that the peer resets is an answer too. The stream, if any, is to be reset.
+// stream that the peer resets is an answer too, and so is any packet while QUIC grants no stream. The stream, if any, is to be reset.
 // Only an error that wraps errNoAnswer says something about the peer.
 func roundTrip(ctx context.Context, conn network.Conn) (network.Stream, error) {
 	ctx, cancel := env.WithTimeout(ctx, AnswerMax)
 	defer cancel()
+	before, overQUIC := packetsReceived(conn)
 	s, err := conn.NewStream(ctx)
 	if errors.Is(err, network.ErrResourceLimitExceeded) {
 		return nil, fmt.Errorf("libp2p: our own limits leave no stream for a probe: %w", err)
+	}
+	if overQUIC && errors.Is(err, context.DeadlineExceeded) && !conn.IsClosed() { // the peer has granted no stream
+		if after, _ := packetsReceived(conn); after > before {
+			return nil, nil
+		}
+		// quic-go asks for more streams only once, so a live peer may have had nothing to acknowledge.
+		// If it is dead, QUIC's idle timeout ends the connection.
+		return nil, fmt.Errorf("libp2p: the peer has granted no stream for a probe within %v", AnswerMax)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %v", errNoAnswer, ioError(conn, err))
@@ -128,4 +138,13 @@ func roundTrip(ctx context.Context, conn network.Conn) (network.Stream, error) {
 		return s, nil
 	}
 	return s, fmt.Errorf("%w within %v: %v", errNoAnswer, AnswerMax, err)
+}
+
+// packetsReceived counts the authentic packets that a QUIC connection has received.
+func packetsReceived(conn network.Conn) (count uint64, overQUIC bool) {
+	var c *quic.Conn
+	if !conn.As(&c) {
+		return 0, false
+	}
+	return c.ConnectionStats().PacketsReceived, true
 }

@@ -21,7 +21,6 @@ import (
 
 const (
 	addressesMax = 4           // remembered for a needed peer, in each direction
-	nodeStreams  = 32          // in each direction; see checkStreams
 	reportFor    = time.Minute // see Network.LimitReached
 )
 
@@ -35,6 +34,8 @@ type reserve struct {
 	free    []rcmgr.NetworkPrefixLimit
 	refusal *stm.Var[refusal]
 	origins *stm.Var[[]string] // see Network.Origins
+
+	unnegotiated *unnegotiated
 
 	mu       sync.Mutex
 	retained map[*Network][]peer.ID // the needed peers of each Network that has called Retain
@@ -81,6 +82,7 @@ func newReserve(cfg HostConfig) (*reserve, error) {
 		free:            slices.Concat(free(cfg.Local)),
 		refusal:         stm.NewVar(refusal{}).Label("libp2p.refusal"),
 		origins:         stm.NewVar[[]string](nil).Label("libp2p.origins"),
+		unnegotiated:    newUnnegotiated(cfg),
 		retained:        map[*Network][]peer.ID{},
 		places:          map[*place]struct{}{},
 	}, nil
@@ -161,28 +163,37 @@ func (r *reserve) VerifySourceAddress(from net.Addr) bool {
 	return atAddress > 0
 }
 
-// OpenStream implements network.ResourceManager. Every peer gets a few streams, since a validator
-// needs some to prove itself.
+// OpenStream implements network.ResourceManager.
 func (r *reserve) OpenStream(id peer.ID, dir network.Direction) (network.StreamManagementScope, error) {
-	if allowance, full := r.checkStreams(dir); full != nil && !r.needs(id) {
-		view := func(f func(network.ResourceScope) error) error {
-			return r.ViewPeer(id, func(s network.PeerScope) error { return f(s) })
-		}
-		if streamsIn(view, dir) >= allowance {
-			r.report(full)
-			return nil, full
-		}
+	full := r.checkStreams(id, dir)
+	if full == nil && dir == network.DirInbound {
+		full = r.unnegotiated.check(id)
 	}
-	return r.resourceManager.OpenStream(id, dir)
+	if full != nil && !r.needs(id) {
+		r.report(full)
+		return nil, full
+	}
+	scope, err := r.resourceManager.OpenStream(id, dir)
+	if err != nil || dir != network.DirInbound {
+		return scope, err
+	}
+	return r.unnegotiated.count(id, scope), nil
 }
 
-// checkStreams returns the limit that has been reached, if any, and how many streams a peer may have despite it.
-// A few peers can reach that on streams without a protocol, so it leaves enough for all sessions of a node.
-func (r *reserve) checkStreams(dir network.Direction) (allowance int, full error) {
-	if open := streamsIn(r.ViewSystem, dir); open/r.cfg.PeersMax >= r.cfg.StreamsPeerMax { // the product may overflow
-		return min(8, r.cfg.StreamsPeerMax/8), checkLimit("streams in one direction", open, r.cfg.PeersMax*r.cfg.StreamsPeerMax)
+// checkStreams returns the limit on all streams if it keeps a public peer from opening another. Every
+// peer gets a few streams, since a validator needs some to prove itself.
+func (r *reserve) checkStreams(id peer.ID, dir network.Direction) error {
+	open := streamsIn(r.ViewSystem, dir)
+	if open/r.cfg.PeersMax < r.cfg.StreamsPeerMax { // the product may overflow
+		return nil
 	}
-	return nodeStreams, checkLimit("streams without a protocol", streamsIn(r.ViewTransient, dir), 8*r.cfg.StreamsPeerMax)
+	viewPeer := func(f func(network.ResourceScope) error) error {
+		return r.ViewPeer(id, func(s network.PeerScope) error { return f(s) })
+	}
+	if streamsIn(viewPeer, dir) < min(8, r.cfg.StreamsPeerMax/8) {
+		return nil
+	}
+	return checkLimit("streams in one direction", open, r.cfg.PeersMax*r.cfg.StreamsPeerMax)
 }
 
 func streamsIn(view func(func(network.ResourceScope) error) error, dir network.Direction) int {

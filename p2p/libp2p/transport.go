@@ -28,7 +28,7 @@ import (
 	"github.com/synodkit/synod/env"
 )
 
-// windowMax bounds what one yamux stream's sender may have in flight, and so what a reader that stopped reading holds.
+// windowMax bounds what one stream's sender may have in flight, and so what a reader that stopped reading holds.
 const windowMax = 1 << 20
 
 // windowMin is that for a new stream. yamux lets it grow only while a window is read in less than four round trips, which next door it never is; with its own
@@ -87,6 +87,9 @@ func (b *builder) addQUIC(sw *swarm.Swarm) (io.Closer, error) {
 	conns, err := quicreuse.NewConnManager(reset, token, options...)
 	if err != nil {
 		return nil, err
+	}
+	if err := limitQUIC(b.cfg, conns.ClientConfig(), conns); err != nil {
+		return conns, err
 	}
 	t, err := libp2pquic.NewTransport(b.key, conns, nil, gater{b.limits}, b.limits)
 	if err == nil {

@@ -9,8 +9,4 @@
 // # Errors
 //
 // A failure names the network and the step.
-//
-// # Limits
-//
-// Two unread streams stop a QUIC connection. A test records that, and fails once libp2p has cured it.
 package transports

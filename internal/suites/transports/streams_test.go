@@ -11,7 +11,6 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/p2p/mesh"
 )
 
@@ -78,22 +77,9 @@ func (p pair) moveBesideUnread(ctx context.Context, unread int) error {
 func TestStreamMovesBesideUnreadOnes(t *testing.T) {
 	onEveryNetwork(t, func() script {
 		return connectedScript(func(ctx context.Context, p pair) error {
-			if p.transport == libp2p.QUIC {
-				return p.moveBesideUnread(ctx, 1)
-			}
 			return p.moveBesideUnread(ctx, 8)
 		})
 	})
-}
-
-// A stream may hold 512 KiB unread, but go-libp2p starts the connection's window at 768 KiB, and has no option for it.
-func TestTwoUnreadStreamsStopQUIC(t *testing.T) {
-	quic.play(t, connectedScript(func(ctx context.Context, p pair) error {
-		if err := p.moveBesideUnread(ctx, 2); !errors.Is(err, os.ErrDeadlineExceeded) {
-			return fmt.Errorf("the read returns %v; if the limit is gone, remove it from the docs and from the test above", err)
-		}
-		return nil
-	}))
 }
 
 func TestUnspokenProtocolGivesErrProtocol(t *testing.T) {
