@@ -9,11 +9,15 @@ import (
 const (
 	alarmAfter     = time.Second                    // how soon a wait is interrupted while the session holds something
 	stallAlarmsMax = int(writeTimeout / alarmAfter) // a message that has begun must bring outBytes within so many alarms
+
+	// shortLimitMax is the longest time limit that needs no alarm: its tick releases the buffers, and it
+	// ends a stalled message nearly as soon.
+	shortLimitMax = time.Minute
 )
 
-// alarm interrupts the waits of a session that holds a large buffer or a part of a message, whatever
-// the state's time limit. Like a tick, it is set once and then left alone while messages flow. It shares
-// the stream's one read deadline with Session.reads.
+// alarm interrupts the waits of a session that holds a large buffer or a part of a message, in a state
+// with a long time limit or none. Like a tick, it is set once and then left alone while messages flow. It
+// shares the stream's one read deadline with Session.reads.
 type alarm struct {
 	at    time.Time // zero if the alarm is not set
 	limit time.Time // what Session.reads has asked for; zero is no deadline
@@ -48,7 +52,8 @@ func (s *Session) applyReadDeadline() error {
 
 // setAlarm is called before each read. A session that holds nothing is not woken.
 func (s *Session) setAlarm() error {
-	if s.in.len() == 0 && !s.holdsSpare() || !s.alarm.at.IsZero() {
+	holdsNothing := s.in.len() == 0 && !s.holdsSpare()
+	if holdsNothing || s.at.limit <= shortLimitMax || !s.alarm.at.IsZero() {
 		return nil
 	}
 	s.alarm.at = s.reads.clock.Now().Add(alarmAfter)
@@ -60,6 +65,12 @@ func (s *Session) setAlarm() error {
 
 // alarmed is called when the alarm has interrupted a read. Nil: go on reading.
 func (s *Session) alarmed() error {
+	if s.reads.armed == waiting {
+		// A stream that holds up our reads, as those of package account do, puts off its deadline by as much.
+		// That deadline was the alarm, so the limit must follow. Only what has passed since the limit began counts.
+		now, began := s.reads.clock.Now(), s.alarm.limit.Add(-s.at.limit)
+		s.alarm.limit = s.alarm.limit.Add(max(0, min(now.Sub(s.alarm.at), now.Sub(began))))
+	}
 	s.alarm.at = time.Time{}
 	s.releaseSpare()
 	if err := s.applyReadDeadline(); err != nil {

@@ -151,7 +151,9 @@ func TestEachMessageHasItsOwnLimitOnProgress(t *testing.T) {
 			}
 			return err
 		})
-		s := p2p.NewSession(ctx, blobs(64), table.Initiator, p2p.Conn{Stream: mine})
+		p := blobs(64)
+		p.States[0].Timeout = table.Forever
+		s := p2p.NewSession(ctx, p, table.Initiator, p2p.Conn{Stream: mine})
 		for range 5 {
 			require.NoError(t, second(s.Recv()))
 		}
@@ -185,4 +187,44 @@ func TestAlarmDoesNotCutCloseShort(t *testing.T) {
 		require.Equal(t, time.Hour, env.Now(ctx).Sub(began))
 		return nil
 	})
+}
+
+// throttled is a stream that pauses before each read and puts off its deadline by as much, as those of package account do.
+type throttled struct {
+	p2p.Stream
+	pause    func() time.Duration
+	deadline time.Time
+}
+
+func (s *throttled) SetReadDeadline(t time.Time) error {
+	s.deadline = t
+	return s.Stream.SetReadDeadline(t)
+}
+
+func (s *throttled) Read(p []byte) (int, error) {
+	if err := s.SetReadDeadline(s.deadline.Add(s.pause())); err != nil {
+		return 0, err
+	}
+	return s.Stream.Read(p)
+}
+
+// The peer is silent until the limit is armed, and then sends in pieces. Our pauses alone exceed the limit.
+func TestOwnThrottlingDoesNotUseUpTheLimit(t *testing.T) {
+	const pause = 10 * time.Second
+	for _, limit := range []time.Duration{time.Minute, 2 * time.Minute} {
+		inScope(t, func(ctx context.Context, scope *registry.Scope) error {
+			mine, theirs := p2ptest.Pipe(ctx)
+			scope.Go("peer", func(ctx context.Context) error {
+				return errors.Join(env.Sleep(ctx, limit/2), sendInPieces(ctx, theirs, 10<<10, pause+2*time.Second))
+			})
+			stream := &throttled{Stream: mine, pause: func() time.Duration {
+				require.NoError(t, env.Sleep(ctx, pause))
+				return pause
+			}}
+			began := env.Now(ctx)
+			require.NoError(t, second(p2p.NewSession(ctx, patient(limit), table.Responder, p2p.Conn{Stream: stream}).Recv()))
+			require.Greater(t, env.Now(ctx).Sub(began), 2*limit)
+			return nil
+		})
+	}
 }

@@ -32,7 +32,7 @@
 //   - Rules of the table (table.Rule) hold for both sides: a message of the peer's that breaks one is a violation of kind Invalid, one
 //     of ours is an error of Send.
 //   - A peer that does not read what it asked for is given 30 s (to 37.5 s) for each write. A transport frees its window in large steps, so a slow reader can miss that.
-//   - A message that has begun must end, or bring about 32 KiB more, within 30 s (to 32 s), in every state. Otherwise a peer could hold a buffer for ever.
+//   - A message that has begun must end, or bring about 32 KiB more, within 30 s (to 32 s), unless the state's own limit is at most a minute. Otherwise a peer could hold a buffer for ever.
 //   - A limit that passes is a violation only of a peer that is there: a transport that can tell ([Prober]) is asked first, which may take
 //     a few seconds more, and the message gets a last 100 ms. A peer that was killed, or is cut off, is [ErrGone], in whatever state and however
 //     far inside a frame; what it had sent while our side slept still counts.
@@ -69,7 +69,8 @@
 //
 // A session buffers at most one frame of the present state's BytesMax, or 16 KiB, of what comes, and 32 KiB and a frame of what goes. The read buffer starts at 256
 // bytes and grows only as bytes arrive, to at most twice what the peer has really sent. A larger one than the next state needs is let go.
-// Recv and [Wait] let go of buffers above 64 KiB once they have waited for a second. A session that waits elsewhere keeps them until then.
+// Recv and [Wait] let go of buffers above 64 KiB once they have waited for a second, or Recv after a tick if the state's limit is at most a minute.
+// A session that waits elsewhere keeps them until then.
 //
 // # Costs
 //

@@ -166,9 +166,10 @@ func TestFlush(t *testing.T) {
 		before, frame := len(sent), p2ptest.FrameOf(m)
 		sent = append(sent, frame...)
 		switch {
-		case len(frame) >= piece:
+		case len(sent)-written < piece:
+		case len(frame) >= piece/2:
 			written = len(sent)
-		case len(sent)-written >= piece:
+		default:
 			written = before
 		}
 		require.Equal(t, written, len(st.wrote), "message %d", i)

@@ -128,7 +128,8 @@ func (d duel) run(ctx context.Context) error {
 	return errors.Join(write(other, []byte("unaffected")), readFull(otherEnd, []byte("unaffected")))
 }
 
-// stallLimit is how long a session waits for a message that has begun and makes no progress.
+// stallLimit is how long a session waits for a message that has begun and makes no progress, in a state
+// whose limit is above a minute.
 const stallLimit = 30 * time.Second
 
 // suffer plays the victim and judges what it notices.
@@ -148,8 +149,12 @@ func (d duel) suffer(ctx context.Context, conn p2p.Conn) error {
 		return fmt.Errorf("another violation than %v: %v", d.attack.Want, v)
 	}
 	least, most := state.Timeout, state.Timeout+state.Spread
-	if len(d.attack.Bytes) > 0 {
-		least, most = min(least, stallLimit), min(most, stallLimit)
+	switch {
+	case len(d.attack.Bytes) == 0:
+	case least > time.Minute:
+		least, most = stallLimit, stallLimit
+	case most > time.Minute: // it depends on the session's share of Spread
+		least = min(least, stallLimit)
 	}
 	if took := env.Now(ctx).Sub(start); v.Kind == p2p.Timeout && (took < least || took > most*5/4) {
 		return fmt.Errorf("a limit of %v was noticed after %v", least, took)
