@@ -8,7 +8,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// Stream is one ordered, reliable byte stream to a peer. One goroutine reads and writes; not reading is the back-pressure.
+// Stream is one ordered, reliable byte stream to a peer. One goroutine may read while another writes; not reading is the back-pressure.
 // Package p2p/p2ptest holds the conformance suite that every implementation passes.
 type Stream interface {
 	// Read returns at least one byte or an error: io.EOF after the peer's CloseWrite and all before it, *ResetError,

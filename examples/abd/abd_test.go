@@ -107,7 +107,7 @@ func TestStrangerCannotWrite(t *testing.T) {
 			return err
 		}
 		_, err := stranger.endpoint.Call(ctx, "a", Value{Version: 1, Data: "forged"})
-		if err == nil || errors.Is(err, request.ErrNotSent) || a.replica.value != (Value{}) {
+		if !errors.Is(err, request.ErrReplyFailed) || a.replica.value != (Value{}) {
 			return fmt.Errorf("the call returns %v, and a has %v", err, a.replica.value)
 		}
 		return nil

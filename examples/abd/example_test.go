@@ -90,7 +90,7 @@ func listen(s *registry.Scope) (*libp2p.Network, error) {
 	if err != nil {
 		return nil, err
 	}
-	return libp2p.Bind(s, h.Value(), libp2p.Config{Protocols: []string{Kind.Protocol().ID()}})
+	return libp2p.Bind(s, h.Value(), libp2p.Config{})
 }
 
 // retry repeats an operation, which can fail while the members are still connecting.

@@ -17,9 +17,16 @@ const (
 // Value returns v with the names of its fields. Only plain data appears as its String or Error method writes it.
 func Value(v any) string { return Line(value(reflect.ValueOf(v), depthMax)) }
 
+// Contents is the text for a message that carries a value in its encoded form. Only this module can
+// name the type, so [Message] calls no method of a user's.
+type Contents string
+
 // Message returns the contents of a session's message, or "" if it has no fields. If its only field is
 // private, as in package request, the message only wraps that value, and the result is that value alone.
 func Message(m any) (text string, wrapped bool) {
+	if encoded, ok := m.(interface{ Contents() Contents }); ok {
+		return Line(string(encoded.Contents())), true
+	}
 	v := reflect.Indirect(reflect.ValueOf(m))
 	if v.Kind() != reflect.Struct {
 		return Value(m), false

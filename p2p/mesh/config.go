@@ -64,7 +64,8 @@ type Config struct {
 	UnsupportedPause time.Duration
 }
 
-// Failed reports a dial or a session that has ended with an error.
+// Failed reports a dial or a session that has ended with an error, or an error that a session has
+// passed to p2p.Conn.Failed.
 type Failed struct {
 	Address  string     // of a dial
 	Peer     p2p.PeerID // of a session

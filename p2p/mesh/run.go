@@ -93,7 +93,7 @@ func (r *runner) start(ctx context.Context, session Session, peer p2p.PeerID) er
 	stream, err := r.Network.Open(ctx, peer, session.Protocol.ID())
 	if err == nil {
 		defer stream.Reset(p2p.CodeShutdown)
-		err = session.Start(ctx, r.conn(peer, stream))
+		err = session.Start(ctx, r.conn(session, peer, stream))
 	}
 	r.trace(ctx, Failed{Peer: peer, Protocol: session.Protocol.Name, Err: err})
 	return err
@@ -112,19 +112,22 @@ func (r *runner) route(ctx context.Context, in p2p.Incoming) (responder, p2p.Cod
 	r.noteInbound(ctx, in.Peer)
 	session := r.Sessions[i]
 	return func(ctx context.Context) error {
-		err := session.Serve(ctx, r.conn(in.Peer, in.Stream))
+		err := session.Serve(ctx, r.conn(session, in.Peer, in.Stream))
 		r.trace(ctx, Failed{Peer: in.Peer, Protocol: session.Protocol.Name, Err: err})
 		return err
 	}, 0
 }
 
-func (r *runner) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
+func (r *runner) conn(session Session, peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
 	_, probed := stream.(p2p.Prober)
 	return p2p.Conn{
 		Peer:      peer,
 		Stream:    stream,
 		Report:    func(ctx context.Context, v *p2p.Violation) { r.report(ctx, v, probed) },
 		Essential: func(ctx context.Context) bool { return r.essential(ctx, peer) },
+		Failed: func(ctx context.Context, err error) {
+			r.Tracer.Emit(ctx, Failed{Peer: peer, Protocol: session.Protocol.Name, Err: err})
+		},
 	}
 }
 

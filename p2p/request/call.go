@@ -4,105 +4,74 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/p2p/request/internal/numbered"
+	"github.com/synodkit/synod/p2p/table"
 )
 
-// ErrNotSent marks the error of one call whose question has reached no reply function, and never will.
-// After any other error the question may have been handled, or may still be.
-var ErrNotSent = errors.New("request: not sent")
+var (
+	// ErrNotSent marks the error of one call of whose question no byte has been written, and none will be.
+	// After any other error the question may have been handled, or may still be.
+	ErrNotSent = errors.New("request: not sent")
 
-// call is a question on its way. The session that takes it from the backlog sets its outcome.
-type call[Q, A any] struct {
-	question Q
-	place    stm.Var[uint64] // in the backlog, or 0 if it is not there
-	outcome  stm.Var[*outcome[A]]
-}
+	// ErrReplyFailed says that the peer's reply function has returned an error or has run out of time,
+	// or that the peer cannot decode the question or encode the answer.
+	ErrReplyFailed = errors.New("the reply has failed")
 
-// outcome is how a call has ended.
-type outcome[A any] struct {
-	answer A
-	err    error
-	unsent bool
-}
+	// ErrAnswerTooLarge says that the peer's reply function has succeeded, but its answer exceeds Kind.AnswerBytes.
+	ErrAnswerTooLarge = errors.New("the answer is too large")
 
-// marked returns the error, with ErrNotSent if that applies.
-func (o outcome[A]) marked() error {
-	if o.unsent {
-		return fmt.Errorf("%w: %w", ErrNotSent, o.err)
-	}
-	return o.err
-}
+	// ErrBusy says that the peer has turned the question away, because the calls of its public peers
+	// have reached their common limit.
+	ErrBusy = errors.New("the peer has no room for calls of public peers")
+)
 
 // Call asks a peer, which may be this node, at most once. It does not dial. It waits up to Kind.Within
-// for a connection and a free session, and returns after twice that at the latest, or as soon as ctx
-// ends. See [ErrNotSent].
+// for a connection and a place, and that long again for the answer. It returns as soon as ctx ends.
+// See [ErrNotSent].
 func (e *Endpoint[Q, A]) Call(ctx context.Context, peer p2p.PeerID, q Q) (none A, _ error) {
-	q, err := e.copyQuestion(q)
+	question, err := e.encode(q)
 	if err != nil {
 		return none, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
-	o := e.call(ctx, peer, q)
-	return o.answer, o.marked()
+	o := e.calls.Call(ctx, peer, question)
+	a, err := e.answerOf(o)
+	return a, marked(o, err)
 }
 
-// copyQuestion lets a caller that has given up change q, which a session may still have to encode.
-func (e *Endpoint[Q, A]) copyQuestion(q Q) (Q, error) {
-	q, err := clone(q, e.kind.QuestionBytes)
+func (e *Endpoint[Q, A]) encode(q Q) ([]byte, error) {
+	question, err := table.AppendBody(nil, &q)
 	if err != nil {
-		return q, fmt.Errorf("a question of kind %q: %w", e.kind.Name, err)
+		return nil, fmt.Errorf("a question of kind %q: %w", e.kind.Name, err)
 	}
-	return q, nil
+	if len(question) > e.kind.QuestionBytes {
+		return nil, fmt.Errorf("a question of kind %q has %d bytes, limit is %d", e.kind.Name, len(question), e.kind.QuestionBytes)
+	}
+	return question, nil
 }
 
-func (e *Endpoint[Q, A]) call(ctx context.Context, peer p2p.PeerID, q Q) outcome[A] {
-	if err := ctx.Err(); err != nil { // or an idle session could take the question first
-		return e.unsent(peer, err)
-	}
-	c := &call[Q, A]{question: q}
-	c.place.Label("request.call") // by this name, a simulation's report follows the call into its session
-	e.backlog.add(ctx, peer, c)
-	o, err := e.await(ctx, c)
-	if err != nil {
-		if e.backlog.withdraw(ctx, peer, c) {
-			return e.unsent(peer, err)
-		}
-		o, err = e.await(ctx, c) // a session may only just have taken it
-	}
+// answerOf returns the result of a call. An answer that cannot be decoded is no violation, since a
+// correct peer sends one if a type's own decoder refuses what its encoder has written.
+func (e *Endpoint[Q, A]) answerOf(o numbered.Outcome) (none A, _ error) {
+	var a A
+	err := o.Err
 	if err == nil {
-		err = o.err
+		err = table.ParseBody(o.Answer(), &a)
 	}
 	if err != nil {
-		return outcome[A]{err: fmt.Errorf("request: kind %q has no answer from %s: %w", e.kind.Name, peer, err)}
+		return none, fmt.Errorf("kind %q has no answer from %s: %w", e.kind.Name, o.Peer, err)
 	}
-	return *o
+	return a, nil
 }
 
-func (e *Endpoint[Q, A]) unsent(peer p2p.PeerID, err error) outcome[A] {
-	return outcome[A]{unsent: true, err: fmt.Errorf("kind %q has no connection or no free session with %s: %w", e.kind.Name, peer, err)}
-}
-
-// await waits up to Kind.Within for the outcome of a call.
-func (e *Endpoint[Q, A]) await(ctx context.Context, c *call[Q, A]) (*outcome[A], error) {
-	timer := env.NewTimer(ctx, e.kind.Within)
-	defer timer.Stop()
-	o, err := stm.Atomically(ctx, func(tx *stm.Tx) (*outcome[A], error) {
-		if o := c.outcome.Get(tx); o != nil {
-			return o, nil
-		}
-		if e.ended.Get(tx) {
-			return nil, errEnded
-		}
-		if !timer.Fired(tx) {
-			return nil, stm.ErrRetry
-		}
-		return nil, fmt.Errorf("%w (Within is %v)", os.ErrDeadlineExceeded, e.kind.Within)
-	})
-	if err != nil && ctx.Err() != nil {
-		return nil, ctx.Err() // without the cause, which may be another call's ErrNotSent
+// marked returns the error of a call as its caller gets it, with ErrNotSent if that applies.
+func marked(o numbered.Outcome, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case o.Unsent:
+		return fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
-	return o, err
+	return fmt.Errorf("request: %w", err)
 }

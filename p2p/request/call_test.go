@@ -29,20 +29,20 @@ func TestCallTakesOneRoundTrip(t *testing.T) {
 		c.takes(ctx, "b", trip)
 		_ = env.Sleep(ctx, time.Hour)
 		require.Empty(t, c.failed)
-		for range 31 { // the spare sessions have left their places to other protocols
+		for range 31 { // the calls leave all other streams to other protocols
 			_, err := c.a.network.Open(ctx, "b", "/other")
 			require.NoError(t, err)
 		}
 		_, err := c.a.network.Open(ctx, "b", "/other")
-		require.Error(t, err, "the last session keeps its place")
-		require.NoError(t, errors.Join(c.crowd(ctx, "b", 8, 0)...), "calls share the one session that the network allows")
+		require.Error(t, err, "the calls keep their stream")
+		require.NoError(t, errors.Join(c.crowd(ctx, "b", 8, 0)...))
 	})
 }
 
 func TestOverloadRefusesOnlyTheSurplus(t *testing.T) {
 	run(t, func(ctx context.Context, c *cluster) {
 		answered := 0
-		errs := c.crowd(ctx, "b", 120, 10*time.Millisecond)
+		errs := c.crowd(ctx, "b", 3*places, 5*trip)
 		_ = env.Sleep(ctx, time.Minute)
 		for i, err := range errs {
 			if err == nil {
@@ -53,7 +53,7 @@ func TestOverloadRefusesOnlyTheSurplus(t *testing.T) {
 				require.Zero(t, c.ran[i])
 			}
 		}
-		require.Equal(t, 80, answered)
+		require.Equal(t, 2*places, answered)
 	})
 }
 
@@ -70,7 +70,7 @@ func TestLateAnswerGoesToNobody(t *testing.T) {
 			_, err = c.call(ctx, to, order{N: 100 + i})
 			require.NoError(t, err)
 		}
-		require.Empty(t, c.failed, "giving up ends no session")
+		require.Empty(t, c.failed, "giving up ends no stream")
 	})
 }
 
@@ -121,6 +121,7 @@ func TestPeerLeavesAndReturns(t *testing.T) {
 		require.NoError(t, err)
 		_, err = c.call(ctx, "b", order{})
 		require.ErrorIs(t, err, p2p.ErrProtocol)
+		require.ErrorIs(t, err, request.ErrNotSent)
 	})
 }
 
@@ -186,10 +187,10 @@ func TestCallerThatLeavesWithdrawsNoOtherCall(t *testing.T) {
 	run(t, func(ctx context.Context, c *cluster) {
 		crowd := registry.Fork(c.scope, "crowd", func(ctx context.Context) ([]error, error) {
 			_ = env.Sleep(ctx, trip/2)
-			return c.crowd(ctx, "b", 7, 2*trip), nil
+			return c.crowd(ctx, "b", places-1, 2*trip), nil
 		})
 		last := registry.Fork(c.scope, "last", func(ctx context.Context) (time.Duration, error) {
-			_ = env.Sleep(ctx, trip) // now every session is busy, and this call is the first in the queue
+			_ = env.Sleep(ctx, trip) // now every place is taken, and this call is the first in the queue
 			return c.call(ctx, "b", order{})
 		})
 		short, cancel := env.WithTimeout(ctx, 2*trip)
@@ -219,14 +220,14 @@ func TestWaitingCallsAreSentInOrder(t *testing.T) {
 	run(t, func(ctx context.Context, c *cluster) {
 		var answered, want []int
 		require.NoError(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-			for i := range 30 {
+			for i := range places + 30 { // the places become free one by one
 				want = append(want, i)
 				s.Go("call", func(ctx context.Context) error {
 					_, err := c.call(ctx, "b", order{N: i})
 					answered = append(answered, i)
 					return err
 				})
-				_ = env.Sleep(ctx, time.Millisecond)
+				_ = env.Sleep(ctx, time.Microsecond)
 			}
 			return nil
 		}))
@@ -236,7 +237,7 @@ func TestWaitingCallsAreSentInOrder(t *testing.T) {
 
 func TestCallThatIsTakenLateStillHasItsTime(t *testing.T) {
 	run(t, func(ctx context.Context, c *cluster) {
-		require.NoError(t, errors.Join(c.crowd(ctx, "b", 16, 7*trip)...), "the second eight are sent before Within, and answered after it")
+		require.NoError(t, errors.Join(c.crowd(ctx, "b", 2*places, 7*trip)...), "the second half are sent before Within, and answered after it")
 		took, err := c.call(ctx, "nobody", order{})
 		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 		require.Equal(t, within, took)

@@ -33,6 +33,7 @@ type order struct {
 const (
 	within = time.Second
 	trip   = 100 * time.Millisecond
+	places = 256 // for the open calls to one peer
 )
 
 var orders = request.Kind[order, order]{Name: "order", Version: 1, QuestionBytes: 128, AnswerBytes: 128, Within: within}

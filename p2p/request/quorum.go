@@ -6,9 +6,7 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/registry"
-	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/stm/persist"
+	"github.com/synodkit/synod/p2p/request/internal/numbered"
 )
 
 // Quorum asks all peers at once, as [Endpoint.Call] does. It passes each answer to enough, which may
@@ -19,26 +17,27 @@ import (
 // hopeless may be nil. It gets the error of each call that fails, and makes Quorum fail at once by
 // returning true. Without it, Quorum waits for the remaining calls, however many have failed.
 //
-// Both functions run on the calling task. Whatever the result, a peer that has not answered may or
-// may not get the question, so the error of Quorum never matches [ErrNotSent].
+// Both functions run on the calling task. Whatever the result, the calls that have a place go on, so
+// that slower peers get the question too. The error of Quorum therefore never matches [ErrNotSent].
 func (e *Endpoint[Q, A]) Quorum(ctx context.Context, peers []p2p.PeerID, q Q,
 	enough func(from p2p.PeerID, a A) bool, hopeless func(from p2p.PeerID, err error) bool) error {
 	if err := checkDistinct(peers); err != nil {
 		return err
 	}
-	q, err := e.copyQuestion(q)
+	question, err := e.encode(q)
 	if err != nil {
 		return fmt.Errorf("request: %w", err)
 	}
 	var failures []error
 	answers, reached := 0, false
-	err = e.callAll(ctx, peers, q, func(from p2p.PeerID, o outcome[A]) bool {
-		if o.err != nil {
-			failures = append(failures, o.err)
-			return hopeless != nil && hopeless(from, o.marked())
+	e.calls.CallAll(ctx, peers, question, func(o numbered.Outcome) bool {
+		a, err := e.answerOf(o)
+		if err != nil {
+			failures = append(failures, err)
+			return hopeless != nil && hopeless(o.Peer, marked(o, err))
 		}
 		answers++
-		reached = enough(from, o.answer)
+		reached = enough(o.Peer, a)
 		return reached
 	})
 	if reached {
@@ -48,7 +47,7 @@ func (e *Endpoint[Q, A]) Quorum(ctx context.Context, peers []p2p.PeerID, q Q,
 	if ctx.Err() != nil {
 		return fmt.Errorf("%s: %w", short, ctx.Err()) // without the cause, which may be another call's ErrNotSent
 	}
-	return errors.Join(errors.New(short), errors.Join(failures...), err)
+	return errors.Join(errors.New(short), errors.Join(failures...))
 }
 
 // checkDistinct keeps one peer's answer from counting twice.
@@ -61,34 +60,4 @@ func checkDistinct(peers []p2p.PeerID) error {
 		listed[peer] = true
 	}
 	return nil
-}
-
-// callAll passes the outcomes to done as the calls end, until it returns true or ctx ends.
-func (e *Endpoint[Q, A]) callAll(ctx context.Context, peers []p2p.PeerID, q Q, done func(p2p.PeerID, outcome[A]) bool) error {
-	outcomes := make([]outcome[A], len(peers))
-	ended := stm.NewVar(persist.NewSeq[int](0)).Label("request.quorum") // indexes of peers
-	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		defer s.Stop()
-		for i, peer := range peers {
-			s.Go("call", func(ctx context.Context) error {
-				outcomes[i] = e.call(ctx, peer, q)
-				update(ctx, func(tx *stm.Tx) { ended.Set(tx, ended.Get(tx).Append(i)) })
-				return nil
-			})
-		}
-		for n := range uint64(len(peers)) {
-			i, err := stm.Query(ctx, func(tx *stm.Tx) int {
-				i, found := ended.Get(tx).Get(n)
-				tx.Check(found)
-				return i
-			})
-			if err != nil || ctx.Err() != nil { // a call that ctx has ended says nothing about its peer
-				return ctx.Err()
-			}
-			if done(peers[i], outcomes[i]) {
-				return nil
-			}
-		}
-		return nil
-	})
 }

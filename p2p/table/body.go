@@ -38,6 +38,9 @@ func AppendBody(b []byte, v any) ([]byte, error) {
 	if err != nil {
 		return b, err
 	}
+	if b == nil { // the body is ours, so a copy would only cost
+		return body, nil
+	}
 	return append(b, body...), nil
 }
 

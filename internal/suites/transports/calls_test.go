@@ -21,7 +21,7 @@ const (
 	broken = -2 // it fails
 )
 
-const callsMax = 8 // that an endpoint has under way to one peer
+const callsMax = 256 // that an endpoint has open at one peer
 
 // callers is an endpoint on each network of a pair. b dials a.
 type callers struct {
@@ -34,6 +34,7 @@ type callers struct {
 // callScript returns a script that begins when calls work in both directions.
 func callScript(within time.Duration, run func(context.Context, *callers) error) script {
 	kind := doubling(within)
+	// As in the guide of v0.8.0, the networks are bound only with the protocol of the Kind.
 	return script{protocols: []string{kind.Protocol().ID()}, run: func(ctx context.Context, p pair) (err error) {
 		c := &callers{pair: p}
 		if c.ofA, err = c.start(ctx, kind, p.a); err != nil {
@@ -107,7 +108,7 @@ func (c *callers) hold(ctx context.Context, s *registry.Scope, n int) error {
 	return await(ctx, "held questions", func(tx *stm.Tx) bool { return c.holding.Get(tx) == n })
 }
 
-func TestMoreCallsThanStreamsAllSucceed(t *testing.T) {
+func TestMoreCallsThanPlacesAllSucceed(t *testing.T) {
 	onEveryNetwork(t, func() script {
 		return callScript(patience, func(ctx context.Context, c *callers) error {
 			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
@@ -134,10 +135,8 @@ func TestAbandonedCallsMisdirectNoAnswer(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			short, cancel := env.WithTimeout(ctx, 10*time.Millisecond)
-			defer cancel()
-			if err := c.double(short, 1); !errors.Is(err, request.ErrNotSent) {
-				return fmt.Errorf("a call that finds every session busy returns %v", err)
+			if err := c.double(ctx, 1); err != nil {
+				return fmt.Errorf("a call that needs the place of an abandoned one returns %w", err)
 			}
 			c.released.Store(ctx, true)
 			for n := range 2 * callsMax {
@@ -150,7 +149,6 @@ func TestAbandonedCallsMisdirectNoAnswer(t *testing.T) {
 	})
 }
 
-// Each failure costs a stream, which the networks must free.
 func TestFailedRepliesEndNoOtherCall(t *testing.T) {
 	onEveryNetwork(t, func() script {
 		return callScript(patience, func(ctx context.Context, c *callers) error {
@@ -158,8 +156,8 @@ func TestFailedRepliesEndNoOtherCall(t *testing.T) {
 				if err := c.hold(ctx, s, 1); err != nil {
 					return err
 				}
-				for range 3 * streamsPeerMax {
-					if err := c.double(ctx, broken); err == nil || errors.Is(err, request.ErrNotSent) {
+				for range callsMax + 1 {
+					if err := c.double(ctx, broken); !errors.Is(err, request.ErrReplyFailed) {
 						return fmt.Errorf("a call whose reply fails returns %v", err)
 					}
 				}

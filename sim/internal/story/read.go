@@ -11,8 +11,11 @@ import (
 	"github.com/synodkit/synod/sim/record"
 )
 
-// farewell ends most sessions, and says nothing.
-const farewell = "Done"
+// These messages say nothing.
+const (
+	farewell = "Done"              // ends most sessions
+	greeting = "Ready for calls (" // begins the stream of a request.Endpoint
+)
 
 // account is what a record says about the nodes.
 type account struct {
@@ -22,14 +25,14 @@ type account struct {
 }
 
 // reader turns a record into an account. Work for an operation or a request passes to the tasks
-// that it starts, to those that read its messages, and to the sessions that carry its calls.
+// that it starts, to those that read its messages, and to the writers that carry its calls.
 type reader struct {
 	account
 	run     *record.Run
 	works   map[int]string    // by task
 	callers map[int]bool      // the tasks that are in an operation or a request, and so keep their work
 	users   map[int]string    // by the Var of a disk, the machine that wrote it last
-	calls   map[int]string    // by the Var of a call of a request.Endpoint, its work
+	calls   map[int]string    // by the Var of a message of a request.Endpoint, its work
 	clients map[string]string // by work, where it runs
 	failed  bool              // later events are no cause of the failure
 	ended   time.Duration     // when a campaign stopped its nodes
@@ -79,7 +82,7 @@ func read(run *record.Run) account {
 	return r.account
 }
 
-// followCalls passes work from the task that queues a call to the one that takes it from the queue.
+// followCalls passes work from the task that queues a question or an answer to the one that takes it from the queue.
 func (r *reader) followCalls(s record.Step) {
 	for _, v := range s.Writes {
 		if r.run.Vars[v] != "request.call" {
@@ -104,7 +107,7 @@ func (r *reader) add(s record.Step, e event) {
 }
 
 func (r *reader) message(s record.Step, m record.Message) {
-	if cmp.Or(m.Detail, m.Text) == farewell {
+	if cmp.Or(m.Detail, m.Text) == farewell || strings.HasPrefix(m.Detail, greeting) {
 		return
 	}
 	e := event{from: []string{m.From}, to: []string{m.To}, read: []time.Duration{never}, text: cmp.Or(m.Detail, m.Text)}

@@ -1,0 +1,63 @@
+package numbered
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+)
+
+// unfinished is the first frame of a question with the largest size.
+func unfinished(number uint64) frame {
+	return frame{tag: tagQuestion, number: number, size: testKind.QuestionBytes, data: make([]byte, partBytes)}
+}
+
+func TestClientThatExceedsTheBytesIsReported(t *testing.T) {
+	onPipe(t, (*Endpoint).Serve, func(ctx context.Context, p *pipe) {
+		for number := range uint64(32) {
+			p.send(unfinished(number + 1))
+		}
+		require.NoError(t, env.Sleep(ctx, time.Millisecond))
+		require.Empty(t, p.reported)
+		p.send(frame{tag: tagQuestion, number: 33})
+		require.NoError(t, env.Sleep(ctx, time.Millisecond))
+		require.Len(t, p.reported, 1)
+		require.ErrorContains(t, p.reported[0], "33 open calls of 68157440 bytes, limits are 256 and 67108864")
+		require.Zero(t, p.reserved(ctx))
+	})
+}
+
+// One question stays unfinished, and the answer to the other is not read.
+func TestSlowClientHoldsItsBytesOnlyWhileACallerCanWait(t *testing.T) {
+	onPipe(t, (*Endpoint).Serve, func(ctx context.Context, p *pipe) {
+		p.send(unfinished(1), frame{tag: tagQuestion, number: 2})
+		require.NoError(t, env.Sleep(ctx, 2*testKind.Within-1))
+		require.Equal(t, testKind.QuestionBytes+testKind.AnswerBytes+taskBytes+testKind.AnswerBytes/2, p.reserved(ctx))
+		require.NoError(t, env.Sleep(ctx, testKind.Within))
+		require.Zero(t, p.reserved(ctx))
+		p.send(frame{tag: tagPart, number: 1, data: make([]byte, partBytes)})
+		require.NoError(t, env.Sleep(ctx, time.Second))
+		require.Empty(t, p.reported)
+
+		require.NoError(t, env.Sleep(ctx, 2*time.Minute))
+		require.Len(t, p.reported, 1)
+		require.Equal(t, p2p.Stalled, p.reported[0].Kind)
+	})
+}
+
+func TestAnswerBeforeTheEndOfItsQuestionIsReported(t *testing.T) {
+	onPipe(t, (*Endpoint).Start, func(ctx context.Context, p *pipe) {
+		p.send(frame{tag: tagReady})
+		p.scope.Go("lie", func(ctx context.Context) error {
+			_ = env.Sleep(ctx, time.Millisecond) // the question has filled the stream's window
+			p.send(frame{tag: tagAnswer, number: 1})
+			return nil
+		})
+		require.ErrorContains(t, p.endpoint.Call(ctx, "peer", make([]byte, testKind.QuestionBytes)).Err, "before the end of its question")
+		require.Len(t, p.reported, 1)
+	})
+}

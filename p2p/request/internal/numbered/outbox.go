@@ -1,0 +1,140 @@
+package numbered
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+
+	"github.com/synodkit/synod/internal/seam"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/persist"
+)
+
+// message is what one side has to send about a call, in one frame or several.
+type message struct {
+	tag   byte
+	body  []byte
+	text  string       // see frame
+	taken stm.Var[int] // how many of its frames the writer has taken
+}
+
+// label lets a simulation's report follow a call from task to task. The report knows this name, and
+// passes work on between the tasks that write the Var.
+func (m *message) label(ctx context.Context) {
+	if seam.From(ctx) != nil {
+		m.taken.Label("request.call")
+	}
+}
+
+// claim makes the running task the first of those.
+func (m *message) claim(tx *stm.Tx) { m.taken.Set(tx, 0) }
+
+// begun reports whether any of the message may have been written.
+func (m *message) begun(tx *stm.Tx) bool { return m.taken.Get(tx) > 0 }
+
+func (m *message) frames() int { return max(1, (len(m.body)+partBytes-1)/partBytes) }
+
+// frame returns the frame with index i.
+func (m *message) frame(number uint64, i int) frame {
+	data := m.body[i*partBytes : min((i+1)*partBytes, len(m.body))]
+	if i > 0 {
+		return frame{tag: tagPart, number: number, data: data}
+	}
+	return frame{tag: m.tag, number: number, size: len(m.body), data: data, text: m.text}
+}
+
+// turn orders an outbox. Shorter messages go first, so that none waits for a long one. Those of one
+// length go one after the other, since sharing a slow link would make them all late.
+type turn struct {
+	frames int
+	number uint64
+}
+
+func (t turn) compare(other turn) int {
+	return cmp.Or(cmp.Compare(t.frames, other.frames), cmp.Compare(t.number, other.number))
+}
+
+// sender is the client or the server that fills an outbox.
+type sender interface {
+	openCalls(tx *stm.Tx) int
+	written(tx *stm.Tx, number uint64) // is called when the writer takes the last frame of a message
+}
+
+// outbox has the messages that one end of a stream has still to write, at most one for each call.
+type outbox struct {
+	sender  sender
+	waiting *stm.Var[persist.Sorted[turn, *message]]
+}
+
+func newOutbox(s sender) *outbox {
+	return &outbox{s, stm.NewVar(persist.NewSorted[turn, *message](turn.compare)).Label("request.outbox")}
+}
+
+func (o *outbox) put(tx *stm.Tx, number uint64, m *message) {
+	o.waiting.Set(tx, o.waiting.Get(tx).Set(turn{m.frames(), number}, m))
+}
+
+// remove drops what is left of a message.
+func (o *outbox) remove(tx *stm.Tx, number uint64, m *message) {
+	if m.taken.Get(tx) < m.frames() {
+		o.waiting.Set(tx, o.waiting.Get(tx).Delete(turn{m.frames(), number}))
+	}
+}
+
+// drain passes the waiting frames to write, in batches, until that fails or ctx ends. It takes none
+// once gone returns an error, so that questions can wait for another stream.
+func (o *outbox) drain(ctx context.Context, gone func(*stm.Tx) error, write func([]frame) error) error {
+	var batch []frame
+	yielded := false
+	take := func(tx *stm.Tx) ([]frame, error) {
+		waiting := o.waiting.Get(tx).Len()
+		if waiting == 0 {
+			return nil, stm.ErrRetry
+		}
+		if !yielded && waiting < o.sender.openCalls(tx) {
+			return batch, nil
+		}
+		return o.take(tx, batch), gone(tx)
+	}
+	for ctx.Err() == nil {
+		taken, err := stm.Atomically(ctx, take)
+		if err != nil {
+			return err
+		}
+		yielded = len(taken) == 0
+		if yielded {
+			// Go runs a woken task next, so each message would get a write of its own, although
+			// the tasks of other calls are about to add theirs.
+			runtime.Gosched()
+			continue
+		}
+		if err := write(taken); err != nil {
+			return err
+		}
+		clear(taken) // an idle stream keeps no message alive
+		batch = taken[:0]
+	}
+	return ctx.Err()
+}
+
+// take appends as many frames as fill one write.
+func (o *outbox) take(tx *stm.Tx, batch []frame) []frame {
+	waiting := o.waiting.Get(tx)
+	for room := headBytes + partBytes; waiting.Len() > 0; {
+		next, m, _ := waiting.First()
+		taken := m.taken.Get(tx)
+		f := m.frame(next.number, taken)
+		room -= headBytes + len(f.data)
+		if room < 0 {
+			break
+		}
+		batch = append(batch, f)
+		m.taken.Set(tx, taken+1)
+		if taken+1 == next.frames {
+			waiting = waiting.Delete(next)
+			o.sender.written(tx, next.number)
+		}
+	}
+	o.waiting.Set(tx, waiting)
+	return batch
+}

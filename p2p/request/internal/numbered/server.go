@@ -1,0 +1,192 @@
+package numbered
+
+import (
+	"context"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/persist"
+)
+
+// server is the answering end of one stream. A call is open from its first frame, until the writer
+// takes its final one. That lies within the time for which the client counts it, so a correct client
+// never exceeds a limit.
+type server struct {
+	endpoint *Endpoint
+	conn     p2p.Conn
+	replies  *registry.Scope
+	out      *outbox
+	calls    stm.Var[servedCalls]
+}
+
+type servedCalls struct {
+	open persist.Sorted[uint64, *served]
+	used load
+}
+
+// served is an open call. Its question arrives, then its reply runs, and then its final message waits.
+type served struct {
+	number uint64
+	load   load
+	began  time.Time
+	stop   func() // cancels the reply; only the reader uses it
+	state  stm.Var[servedState]
+}
+
+type servedState struct {
+	question *assembly // nil once it has arrived, or is given up
+	final    *message  // nil until the call has its answer or failure
+	reserved int       // of the bytes for public peers
+}
+
+func (s servedState) replying() bool { return s.question == nil && s.final == nil }
+
+func newServer(e *Endpoint, conn p2p.Conn) *server {
+	s := &server{endpoint: e, conn: conn}
+	s.calls.Label("request.served")
+	s.out = newOutbox(s)
+	return s
+}
+
+// greet queues Ready, under a number that no correct client uses.
+func (s *server) greet(tx *stm.Tx) { s.out.put(tx, 0, &message{tag: tagReady, text: "for calls"}) }
+
+// receive takes a frame of the client. Only the reader calls it, with the context of s.replies.
+func (s *server) receive(ctx context.Context, f *frame) error {
+	if f.tag == tagQuestion {
+		return s.open(ctx, f)
+	}
+	k, found := s.calls.Load(ctx).open.Get(f.number)
+	switch {
+	case !found: // the frame has crossed the call's final one
+	case f.tag == tagPart:
+		return s.extend(ctx, k, f)
+	default:
+		if k.stop != nil {
+			k.stop()
+		}
+		update(ctx, func(tx *stm.Tx) { s.drop(tx, k) })
+	}
+	return nil
+}
+
+func (s *server) open(ctx context.Context, f *frame) error {
+	kind := s.endpoint.kind
+	question, err := assemble(f, kind.QuestionBytes)
+	if err != nil {
+		return err
+	}
+	k := &served{number: f.number, load: kind.loadOf(f.size), began: env.Now(ctx)}
+	reserved, granted := s.reserve(ctx, k.load)
+	state := servedState{reserved: reserved}
+	if !question.whole() {
+		state.question = question
+	}
+	k.state.Init(state)
+	err = stm.Do(ctx, func(tx *stm.Tx) error {
+		if err := s.admit(tx, k); err != nil {
+			return err
+		}
+		if !granted {
+			s.finish(tx, k, failure(codeBusy))
+		}
+		return nil
+	})
+	if err != nil {
+		update(ctx, func(tx *stm.Tx) { s.endpoint.public.Release(tx, reserved) })
+		return err
+	}
+	if granted && question.whole() {
+		s.startReply(ctx, k, question)
+	}
+	return nil
+}
+
+// admit gives a call its place, unless the client has broken a rule.
+func (s *server) admit(tx *stm.Tx, k *served) error {
+	calls := s.calls.Get(tx)
+	if _, taken := calls.open.Get(k.number); taken || k.number == 0 {
+		return breach(p2p.Invalid, "a question under the number %d, which is not free", k.number)
+	}
+	calls.used = calls.used.plus(k.load)
+	if !calls.used.fits(callsMax) {
+		return breach(p2p.Invalid, "%d open calls of %d bytes, limits are %d and %d", calls.used.calls, calls.used.bytes, callsMax, bytesMax)
+	}
+	calls.open = calls.open.Set(k.number, k)
+	s.calls.Set(tx, calls)
+	return nil
+}
+
+// extend adds a part to a question, and starts the reply after the last.
+func (s *server) extend(ctx context.Context, k *served, f *frame) error {
+	whole, err := stm.Atomically(ctx, func(tx *stm.Tx) (whole *assembly, err error) {
+		state := k.state.Get(tx)
+		if state.final != nil { // the client does not know yet that the call has failed
+			return nil, nil
+		}
+		if state.question, err = state.question.with(f); err != nil {
+			return nil, err
+		}
+		if state.question.whole() {
+			whole, state.question = state.question, nil
+		}
+		k.state.Set(tx, state)
+		return whole, nil
+	})
+	if whole != nil {
+		s.startReply(ctx, k, whole)
+	}
+	return err
+}
+
+// finish queues a call's final message, in place of its question or an earlier such message.
+func (s *server) finish(tx *stm.Tx, k *served, final *message) {
+	state := k.state.Get(tx)
+	if state.final != nil {
+		s.out.remove(tx, k.number, state.final)
+	}
+	kept := 0
+	if final.tag == tagAnswer {
+		kept = min(state.reserved, len(final.body))
+	}
+	s.endpoint.public.Release(tx, state.reserved-kept)
+	k.state.Set(tx, servedState{final: final, reserved: kept})
+	final.claim(tx)
+	s.out.put(tx, k.number, final)
+}
+
+// drop gives up the rest of a call's question or answer. A running reply keeps its place until it
+// returns, or a client could start any number of them.
+func (s *server) drop(tx *stm.Tx, k *served) {
+	current, _ := s.calls.Get(tx).open.Get(k.number)
+	state := k.state.Get(tx)
+	failed := state.final != nil && state.final.tag == tagFailure
+	if current == k && !state.replying() && !failed {
+		s.finish(tx, k, failure(codeCancelled))
+	}
+}
+
+func (s *server) openCalls(tx *stm.Tx) int { return s.calls.Get(tx).used.calls }
+
+// written frees the place of a call.
+func (s *server) written(tx *stm.Tx, number uint64) {
+	calls := s.calls.Get(tx)
+	k, found := calls.open.Get(number)
+	if !found { // it is Ready
+		return
+	}
+	s.endpoint.public.Release(tx, k.state.Get(tx).reserved)
+	calls.open = calls.open.Delete(number)
+	calls.used = calls.used.minus(k.load)
+	s.calls.Set(tx, calls)
+}
+
+// end frees all places, once the stream and the replies have ended.
+func (s *server) end(tx *stm.Tx) {
+	for number := range s.calls.Get(tx).open.All() {
+		s.written(tx, number)
+	}
+}
