@@ -129,11 +129,8 @@ func (w clockWitness) due(tx *stm.Tx) []p2p.PeerID {
 	return w.follower.Peers(tx)
 }
 
-// read leaves validators to watchClock. A peer of a version without the protocol counts as agreeing.
+// read leaves validators to watchClock.
 func (w clockWitness) read(ctx context.Context, peer p2p.PeerID) (clockReading, bool) {
-	if now, f := env.Now(ctx), w.follower.following.Load(ctx)[peer]; f.rtt != nil && f.version < VersionHost {
-		return clockReading{theirs: now.Round(0), ours: now}, true
-	}
 	if validator, _ := stm.Query(ctx, func(tx *stm.Tx) bool { _, ok := w.clock.members.keyOf(tx, peer); return ok }); validator { // never waits
 		return clockReading{}, false
 	}

@@ -51,10 +51,9 @@
 //
 // # Versions
 //
-// A node offers the versions 4 to 7. Version 5 names the consensus protocol in the handshake, and
-// lets members prove their key and their store: a voting member that meets a former peer with a new
-// store is ignored by that peer and ends with [ErrStoreLost]. Version 6 is [VersionHost].
-// Version 7 pulls transactions with a larger window.
+// A node offers version 7 of the node-to-node protocols, and refuses a peer that shares no version or
+// names another consensus protocol. Members prove their key and their store: a voting member that meets
+// a former peer with a new store is ignored by that peer and ends with [ErrStoreLost].
 //
 // # Metrics
 //

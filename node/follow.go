@@ -20,8 +20,7 @@ import (
 
 // followed is how far a follower is. The zero value is one that starts, or pauses between two attempts.
 type followed struct {
-	rtt     *keepalive.RTT // once the peer has accepted our handshake
-	version uint16
+	rtt *keepalive.RTT // once the peer has accepted our handshake
 }
 
 // follower runs the sessions that this node opens. Each peer has at most one task here, and is in
@@ -129,7 +128,7 @@ func (f *follower) followOnce(ctx context.Context, peer p2p.PeerID) error {
 			if err != nil {
 				return 0, err
 			}
-			if err := f.authenticator.identify(ctx, peer, version); err != nil {
+			if err := f.authenticator.identify(ctx, peer); err != nil {
 				return 0, err
 			}
 			return version, f.greeter.origins.AdoptEra(ctx, peer)
@@ -138,18 +137,18 @@ func (f *follower) followOnce(ctx context.Context, peer p2p.PeerID) error {
 		if err != nil {
 			return err
 		}
-		if version >= VersionHost && f.view.exec.Staked() {
+		if f.view.exec.Staked() {
 			if err := f.authenticator.identifyValidator(ctx, s, peer); err != nil {
 				return err
 			}
 		}
 		_, member := f.members.peers.Load(ctx)[peer]
-		if version >= VersionHost && f.cfg.Engine.NetworkTime && (member || f.view.exec.Staked()) { // no other becomes a validator
+		if f.cfg.Engine.NetworkTime && (member || f.view.exec.Staked()) { // no other becomes a validator
 			s.Go("clock", func(ctx context.Context) error { return f.clock.watchClock(ctx, peer) })
 		}
 		rtt := keepalive.NewRTT()
 		err = stm.Do(ctx, func(tx *stm.Tx) error {
-			f.following.Set(tx, with(f.following.Get(tx), peer, followed{rtt, version}))
+			f.following.Set(tx, with(f.following.Get(tx), peer, followed{rtt}))
 			return nil
 		})
 		if err != nil {
@@ -167,23 +166,14 @@ var errResting = errors.New("node: the peer is not active any more")
 
 // whileActive runs the sessions that follow a peer, as long as it is active; in between it waits. It returns why one of them has ended.
 func (f *follower) whileActive(ctx context.Context, peer p2p.PeerID, version uint16) error {
-	await := func(ctx context.Context, active bool) error {
-		return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(f.discovery.active(tx, peer) == active); return nil })
-	}
 	for {
-		if err := await(ctx, true); err != nil {
+		if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(f.discovery.active(tx, peer)); return nil }); err != nil {
 			return err
 		}
 		f.alerts.emit(ctx, PeerEvent{Kind: Following, Peer: peer})
 		err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			f.startSessions(ctx, s, peer, version)
-			if version >= VersionHost { // in this task, which saves a stack for each peer
-				return f.pruning.watch(ctx, peer, f.discovery.active)
-			}
-			if err := await(ctx, false); err != nil {
-				return err
-			}
-			return errResting
+			return f.pruning.watch(ctx, peer, f.discovery.active) // in this task, which saves a stack for each peer
 		}, registry.WithName("sessions"))
 		if err != errResting {
 			return err
@@ -211,15 +201,12 @@ func (f *follower) RTT(tx *stm.Tx, peer p2p.PeerID) (time.Duration, bool) {
 // startSessions starts the sessions that follow a peer. When one ends, all do: none of them ever returns nil.
 func (f *follower) startSessions(ctx context.Context, s *registry.Scope, peer p2p.PeerID, version uint16) {
 	start := func(proto *table.Protocol, run side) {
-		s.Go(proto.Name, func(ctx context.Context) error {
-			return f.greeter.explainUnspoken(peer, proto, f.links.initiate(ctx, peer, proto, run))
-		})
+		s.Go(proto.Name, func(ctx context.Context) error { return f.links.initiate(ctx, peer, proto, run) })
 	}
 	_, member := f.members.peers.Load(ctx)[peer]
 	for _, x := range f.cfg.Engine.Sessions {
-		spoken := version >= x.Since && (x.Before == 0 || version < x.Before)
-		if spoken && x.Start != nil && (!x.MembersOnly || member || version < versionMembers) {
-			s.Go(x.Protocol.Name, func(ctx context.Context) error { return f.runEngineSession(ctx, peer, version, x) })
+		if version >= x.Since && x.Start != nil && (!x.MembersOnly || member) {
+			s.Go(x.Protocol.Name, func(ctx context.Context) error { return f.runEngineSession(ctx, peer, x) })
 		}
 	}
 	if f.cfg.Engine.Forks != nil {
@@ -228,19 +215,14 @@ func (f *follower) startSessions(ctx context.Context, s *registry.Scope, peer p2
 	}
 }
 
-func (f *follower) runEngineSession(ctx context.Context, peer p2p.PeerID, version uint16, x Session) error {
+func (f *follower) runEngineSession(ctx context.Context, peer p2p.PeerID, x Session) error {
 	if err := f.view.pin.awaitGuide(ctx, peer); err != nil {
 		return err
 	}
-	if x.Optional && version >= VersionHost {
+	if x.Optional {
 		return f.links.keepOpening(ctx, peer, x)
 	}
-	return f.greeter.explainUnspoken(peer, x.Protocol, f.links.initiate(ctx, peer, x.Protocol, x.Start))
-}
-
-// speaks reports whether a followed peer has agreed on at least that version.
-func (f *follower) speaks(ctx context.Context, peer p2p.PeerID, version uint16) bool {
-	return f.following.Load(ctx)[peer].version >= version
+	return f.links.initiate(ctx, peer, x.Protocol, x.Start)
 }
 
 // has reports whether a peer has a task here.

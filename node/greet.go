@@ -21,11 +21,10 @@ const greetingTimeout = 30 * time.Second
 // greeting is the outcome of our handshakes with a connected peer. A transport may have many peers that
 // are no nodes of this network. These strangers get no place in the governor, no task and no retry.
 type greeting struct {
-	accepted bool   // the peer accepted our latest handshake
-	version  uint16 // the version that it chose
-	stranger error  // why trying again is pointless
-	related  bool   // it is of our history, as checked on the present connection
-	invited  bool   // since our latest handshake began, we dialled the peer or accepted its handshake
+	accepted bool  // the peer accepted our latest handshake
+	stranger error // why trying again is pointless
+	related  bool  // it is of our history, as checked on the present connection
+	invited  bool  // since our latest handshake began, we dialled the peer or accepted its handshake
 }
 
 // greeter runs this node's handshakes and records their outcomes. It drops the record of a peer
@@ -78,7 +77,7 @@ func (gr *greeter) greet(ctx context.Context, peer p2p.PeerID) (version uint16, 
 	}
 	final := errors.Is(err, p2p.ErrProtocol) || errors.Is(err, handshake.ErrRefused) && gr.links.sharesHost()
 	gr.updateGreeting(ctx, peer, func(g *greeting) {
-		g.accepted, g.version = err == nil, version
+		g.accepted = err == nil
 		g.related = err == nil
 		if final && !g.invited {
 			g.stranger = err
@@ -169,10 +168,4 @@ func (g greetedNetwork) connect(ctx context.Context, addr string) (p2p.PeerID, e
 		g.Disconnect(peer, p2p.CodeShutdown)
 	}
 	return "", err
-}
-
-// keepsSeveralAddrs reports whether a peer keeps more than one address per node. An older peer would
-// keep any one of several, not the best.
-func (gr *greeter) keepsSeveralAddrs(tx *stm.Tx, peer p2p.PeerID) bool {
-	return gr.greetingOf(tx, peer).version >= versionMembers
 }

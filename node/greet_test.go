@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/p2p"
@@ -39,7 +38,7 @@ func TestPeerIsServedOnlyAfterItsHandshake(t *testing.T) {
 		open(blockfetch.Protocol().ID())
 		r.ErrorContains(r.reported(Served), "unknown protocol")
 		open(chainsync.Protocol().ID())
-		r.ErrorIs(r.reported(Mismatched), handshake.ErrRefused)
+		r.ErrorContains(r.reported(Served), "unknown protocol")
 	})
 }
 
@@ -72,19 +71,15 @@ func TestSlownessBeforeAPeerIsIdentifiedIsUnproven(t *testing.T) {
 	})
 }
 
-func TestRestoredNodeRefusesAnOlderPeerWithAnotherFinalBlock(t *testing.T) {
+func TestRestoredNodeAdmitsNoPeerThatShowsNoOrigin(t *testing.T) {
 	runRig(t, func(r *rig) {
 		n := r.open()
 		final := blockAfter(r.genesis.Tip(), 1, "ours")
 		r.grow(n, final)
+		r.peer(n.cfg, "peer")
+		r.NoError(n.origins.check(r.ctx, "peer"), "a node that was never restored does not ask")
 		r.NoError(origin.Origin{Era: 1, Height: 1, Hash: final.Header.Hash()}.Save(r.ctx, n.cfg.Store))
-		r.NoError(n.origins.open())
-		check := func(peer p2p.PeerID, theirs chain.Hash) error {
-			r.peer(n.cfg, peer, answering(progressProtocol(), func(progressQuestion) progressAnswer { return progressAnswer{Shared: 1, Hash: theirs} }))
-			return n.origins.check(r.ctx, peer)
-		}
-		r.NoError(check("related", final.Header.Hash()))
-		r.ErrorIs(check("unrelated", chain.Hash{1}), handshake.ErrRefused)
+		r.Error(n.origins.check(r.ctx, "peer"))
 	})
 }
 

@@ -28,7 +28,7 @@ func TestSentryReplaysOnlyIfItKeepsAllBlocksAndCouldSyncLater(t *testing.T) {
 func TestJoinGivesUpAfterAMinuteWithoutProgress(t *testing.T) {
 	runRig(t, func(r *rig) {
 		cfg := r.config(forking, dialling("peer"), func(c *settings) { c.RetryMin = 10 * time.Second })
-		r.peer(cfg, "peer", r.shaking(versionMax), r.withoutOffer(snapshotAnswer{Busy: true}))
+		r.peer(cfg, "peer", r.shaking(), r.withoutOffer(snapshotAnswer{Busy: true}))
 		took := r.timed(func() {
 			err := r.within(2*joinPatience, func(ctx context.Context) error {
 				_, err := joinErased(ctx, cfg)
@@ -41,10 +41,10 @@ func TestJoinGivesUpAfterAMinuteWithoutProgress(t *testing.T) {
 	})
 }
 
-func TestJoinAsksAPeerOfTheFirstVersionWithCertificates(t *testing.T) {
+func TestJoinNamesAMissingCertificate(t *testing.T) {
 	runRig(t, func(r *rig) {
 		cfg := r.config(dialling("peer"))
-		r.peer(cfg, "peer", r.shaking(VersionHost), certifying())
+		r.peer(cfg, "peer", r.shaking(), certifying())
 		_, err := joinErased(r.ctx, cfg)
 		r.ErrorIs(err, light.ErrNotFound)
 	})
@@ -70,7 +70,7 @@ func TestCertificateSessionsWithOnePeerTakeTurns(t *testing.T) {
 	})
 }
 
-func TestPeerWithoutPagesIsRarelyAskedForOne(t *testing.T) {
+func TestTransitionArrivesWithoutAPage(t *testing.T) {
 	runRig(t, func(r *rig) {
 		n := r.open()
 		_, certificates := r.handover()
@@ -78,12 +78,10 @@ func TestPeerWithoutPagesIsRarelyAskedForOne(t *testing.T) {
 		r.peer(n.cfg, "peer", certifying(certificates...), counting(&pages, snapshotAnswer{}))
 		r.NoError(n.links.askCertificates(r.ctx, "peer", func(ctx context.Context, asker certificateAsker) error {
 			source := &pagedPeer{peerSource: peerSource{asker}, links: n.links, peer: "peer"}
-			for i := range singlesAfterFailure + 2 {
-				page, err := source.Transitions(ctx, 0)
-				r.NoError(err)
-				r.Len(page, 1)
-				r.Equal(1+i/(singlesAfterFailure+1), pages)
-			}
+			page, err := source.Transitions(ctx, 0)
+			r.NoError(err)
+			r.Len(page, 1)
+			r.Equal(1, pages)
 			return nil
 		}))
 	})

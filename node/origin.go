@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -58,29 +56,12 @@ func (o *origins) hashAt(ctx context.Context, height uint64) chain.Hash {
 	return o.view.storedHash(ctx, height)
 }
 
-// check admits a peer that has accepted our handshake. A release without origins is refused only for a final block that is not ours.
+// check admits a peer that has accepted our handshake.
 func (o *origins) check(ctx context.Context, peer p2p.PeerID) error {
 	if err := o.open(); err != nil || !o.restored.Load() {
 		return err
 	}
-	first := o.links.initiate(ctx, peer, origin.Protocol(), o.Check)
-	if !origin.MayBeUnspoken(first) {
-		return first
-	}
-	progress, err := askProgress(ctx, o.view, o.links, peer)
-	switch {
-	case progress.conflict > 0:
-		return fmt.Errorf("%w: the chain was restored, and the final block %d of peer %s is of another history", handshake.ErrRefused, progress.conflict, peer)
-	case errors.Is(first, p2p.ErrProtocol) && (err == nil || origin.MayBeUnspoken(err)):
-		return nil
-	case err != nil:
-		return err
-	}
-	// The peer serves us, so a second reset is no accident.
-	if err := o.links.initiate(ctx, peer, origin.Protocol(), o.Check); !origin.MayBeUnspoken(err) {
-		return err
-	}
-	return nil
+	return o.links.initiate(ctx, peer, origin.Protocol(), o.Check)
 }
 
 // awaitOrigin holds a peer's session at a restored node until the check has passed. A client that answers no

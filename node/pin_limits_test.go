@@ -187,27 +187,21 @@ func TestSourcesOfASnapshotAreNotAskedForThePin(t *testing.T) {
 	})
 }
 
-func TestPeerWithOnlyChainSyncIsAGuideWhileItSharesABlock(t *testing.T) {
+func TestPeerThatSendsNoHeadersIsNoGuide(t *testing.T) {
 	runRig(t, func(r *rig) {
 		n := r.open(forking)
-		path := pathThrough(blockAfter(r.genesis.Tip(), 1, "", 0))
-		r.peer(n.cfg, "disjoint")
-		r.Error(r.pinSearch(n).confirm(r.ctx, "disjoint", path))
-		r.followChainOf(n, r.open(forking), "followed")
-		r.sleep(time.Second)
-		r.NoError(r.pinSearch(n).confirm(r.ctx, "followed", path))
+		r.peer(n.cfg, "peer")
+		r.Error(r.pinSearch(n).confirm(r.ctx, "peer", pathThrough(blockAfter(r.genesis.Tip(), 1, "", 0))))
 	})
 }
 
 func TestNoMoreHeadersAreTakenThanWereAskedFor(t *testing.T) {
 	runRig(t, func(r *rig) {
 		n := r.open()
-		blocks, certificates := r.handover()
-		for _, source := range []script{showing(blocks...), certifying(certificates...)} {
-			r.peer(n.cfg, "peer", source)
-			headers, err := r.pinSearch(n).headers(r.ctx, "peer", 2, 2)
-			r.NoError(err)
-			r.Equal([][]byte{blocks[1].Header.Bytes(), blocks[2].Header.Bytes()}, headers)
-		}
+		blocks, _ := r.handover()
+		r.peer(n.cfg, "peer", showing(blocks...))
+		headers, err := n.links.headers(r.ctx, "peer", 2, 2)
+		r.NoError(err)
+		r.Equal([][]byte{blocks[1].Header.Bytes(), blocks[2].Header.Bytes()}, headers)
 	})
 }

@@ -133,34 +133,15 @@ func (s *pinSearch) ask(ctx context.Context, peer p2p.PeerID) (err error) {
 		return errPinMet
 	}
 	path := pinPath{after: final.BlockNo}
-	walk := func(source headerSource) error {
-		path.hashes = nil
-		return walkHeaders(ctx, source, peer, final, target, func(hash chain.Hash) { path.hashes = append(path.hashes, hash) })
-	}
-	err = walk(s.headers)
-	if s.needsChainSync(err) {
-		err = s.links.withChainSync(ctx, peer, final.Point, walk)
-	}
+	err = walkHeaders(ctx, s.links.headers, peer, final, target, func(hash chain.Hash) { path.hashes = append(path.hashes, hash) })
 	if err == nil {
 		s.view.pin.path.Store(ctx, path)
 	}
 	return err
 }
 
-// needsChainSync reports whether an error of headers may come from a peer that has no other way
-// to send them. Not every network tells an unknown protocol from a reset.
-func (s *pinSearch) needsChainSync(err error) bool {
-	return err != nil && !errors.As(err, new(unlinked)) && s.cfg.Engine.Forks != nil && s.cfg.Engine.Finality == nil
-}
-
 func (s *pinSearch) confirm(ctx context.Context, peer p2p.PeerID, path pinPath) error {
-	headers, err := s.headers(ctx, peer, path.end(), 1)
-	if s.needsChainSync(err) {
-		// Asking would supplant the session that follows the peer, which ends by itself at a header off the path.
-		if disjoint, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return s.pruning.disjoint(tx, peer) }); !disjoint {
-			return nil
-		}
-	}
+	headers, err := s.links.headers(ctx, peer, path.end(), 1)
 	if err != nil {
 		return err
 	}
@@ -172,28 +153,6 @@ func (s *pinSearch) confirm(ctx context.Context, peer p2p.PeerID, path pinPath) 
 		err = fmt.Errorf("node: the peer has block %v in the place of the pin", h.Tip())
 	}
 	return err
-}
-
-// headers is a headerSource that also works with peers of v0.2.0, which send headers only in certificates.
-func (s *pinSearch) headers(ctx context.Context, peer p2p.PeerID, from chain.BlockNo, count int) ([][]byte, error) {
-	headers, err := s.links.headers(ctx, peer, from, count)
-	if err == nil || ctx.Err() != nil || s.cfg.Engine.Finality == nil {
-		return headers, err
-	}
-	err = s.links.askCertificates(ctx, peer, func(ctx context.Context, asker certificateAsker) error {
-		for height := from; len(headers) < count; height++ {
-			c, err := peerSource{certificateAsker: asker}.Certificate(ctx, height)
-			if errors.Is(err, light.ErrNotFound) {
-				break
-			}
-			if err != nil {
-				return err
-			}
-			headers = append(headers, c.Block.Header.Bytes())
-		}
-		return nil
-	})
-	return headers, err
 }
 
 // signedByPinned returns the first block after ours that the set of Config.JoinValidators has signed.

@@ -8,7 +8,6 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node/light"
-	"github.com/synodkit/synod/p2p/chainsync"
 )
 
 func (r *rig) pinSearch(n *assembly) *pinSearch {
@@ -80,18 +79,6 @@ func TestPathToPinnedValidatorsNeedsTheirCertificates(t *testing.T) {
 		r.Equal(blocks[2].Header.Hash(), n.view.pin.path.Load(r.ctx).pin())
 
 		r.ErrorContains(r.askForPin(r.open(forking, pinFrom(chain.Hash{}))), "has named no block")
-	})
-}
-
-func TestPeerWithOnlyChainSyncMustHaveOurFinalBlock(t *testing.T) {
-	runRig(t, func(r *rig) {
-		blocks := branchAfter(r.genesis.Tip(), 5, "true", 0)
-		n := r.open(forking, pinBlock(blocks[4]))
-		r.grow(n, blocks[:4]...)
-		source := r.open(forking)
-		r.ErrorContains(r.askForPin(n, script{chainsync.Protocol().ID(): source.forkSync.serveChain}), "lacks our final block")
-		r.grow(source, blocks...)
-		r.NoError(r.askForPin(n, script{chainsync.Protocol().ID(): source.forkSync.serveChain}))
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/blockfetch"
 	"github.com/synodkit/synod/p2p/chainsync"
@@ -41,7 +42,7 @@ func (w world) puppetAs(ctx context.Context, id p2p.PeerID, table map[string]say
 	if err != nil {
 		return nil, err
 	}
-	shake := handshake.Config{Network: w.Genesis.Network, Genesis: w.Genesis.Hash(), Versions: []uint16{4}}
+	shake := handshake.Config{Network: w.Genesis.Network, Genesis: w.Genesis.Hash(), Versions: []uint16{node.VersionMax}}
 	if _, err := at.Connect(ctx, string(name(0))); err != nil {
 		return nil, err
 	}
@@ -73,6 +74,8 @@ func (p *puppet) respond(protocol string) say {
 			_, err := handshake.Answer(ctx, c, p.shake)
 			return err
 		}
+	case node.MemberProtocolID():
+		return node.AnswerAsFullNode
 	case chainsync.Protocol().ID():
 		return func(ctx context.Context, c p2p.Conn) error { return chainsync.Serve(ctx, c, empty{}) }
 	case blockfetch.Protocol().ID():
@@ -82,7 +85,10 @@ func (p *puppet) respond(protocol string) say {
 	case keepalive.Protocol().ID():
 		return keepalive.Answer
 	}
-	return func(context.Context, p2p.Conn) error { return fmt.Errorf("unknown protocol %s", protocol) }
+	return func(_ context.Context, c p2p.Conn) error {
+		c.Stream.Reset(p2p.CodeShutdown)
+		return fmt.Errorf("unknown protocol %s", protocol)
+	}
 }
 
 // open opens a protocol to node 0.

@@ -26,14 +26,10 @@ type Session struct {
 	// Since is the first node-to-node version that has the protocol. The session is not opened with
 	// older peers. Zero means all versions.
 	Since uint16
-	// Before is the first version that has a replacement for the protocol. The session is opened
-	// only with older peers, but always served. Zero means no bound.
-	Before uint16
-	// MembersOnly opens the session only with peers that hold a key of the genesis, and with those
-	// of version 4, which cannot prove it.
+	// MembersOnly opens the session only with peers that hold a key of the genesis.
 	MembersOnly bool
-	// Optional is for a protocol that some peers since VersionHost lack. When the session ends, it is
-	// opened again after a pause, and the others with that peer go on.
+	// Optional is for a protocol that some peers lack, whatever their version. When the session ends,
+	// it is opened again after a pause, and the others with that peer go on.
 	Optional bool
 }
 
@@ -85,7 +81,6 @@ func (n *assembly) responders() map[string]side {
 	all[snapshotProtocol().Protocol().ID()] = n.snapshots.serve
 	all[statesync.Protocol().ID()] = n.snapshots.serveOffers
 	if n.cfg.Engine.Forks == nil {
-		all[chainsync.Protocol().ID()] = n.greeter.refuseChainSync
 		return all
 	}
 	all[chainsync.Protocol().ID()] = n.forkSync.serveChain

@@ -63,16 +63,9 @@ func (d *discovery) Learn(ctx context.Context, addr string) error {
 
 // ask asks a peer for addresses of others, once it has accepted our handshake, and tells ours.
 func (d *discovery) ask(ctx context.Context, peer p2p.PeerID, most int) (addrs []string, err error) {
-	several, err := stm.Query(ctx, func(tx *stm.Tx) bool { return d.greeter.keepsSeveralAddrs(tx, peer) })
-	if err != nil {
-		return nil, err
-	}
 	var mine []string
 	if at, ok := d.cfg.Network.(reachable); ok {
 		mine = at.Addrs()
-	}
-	if !several {
-		mine = mine[:min(len(mine), 1)]
 	}
 	err = d.links.initiate(ctx, peer, peersharing.Protocol(), func(ctx context.Context, c p2p.Conn) error {
 		addrs, err = peersharing.Exchange(ctx, c, mine, most)
@@ -92,11 +85,7 @@ func (d *discovery) share(ctx context.Context, c p2p.Conn) error {
 			}
 		}
 		addrs, _ = stm.Query(ctx, func(tx *stm.Tx) []string {
-			share := d.governor.Share
-			if d.greeter.keepsSeveralAddrs(tx, c.Peer) {
-				share = d.governor.ShareAll
-			}
-			all := share(tx, c.Peer, math.MaxInt) // Answer sends as many as were asked for
+			all := d.governor.ShareAll(tx, c.Peer, math.MaxInt) // Answer sends as many as were asked for
 			return slices.DeleteFunc(all, func(addr string) bool { return !d.mayShare(tx, c.Peer, addr) })
 		})
 		return addrs

@@ -47,8 +47,8 @@ type storeClaim struct {
 // packedEras is the number of eras that a claim can name.
 const packedEras = 1 << 24
 
-// packOrigin returns the Created of a renewed store that has an origin. Earlier releases thus sign, keep
-// and pass on the origin with the claim. They lose nothing, since Created only orders the stores of one generation.
+// packOrigin returns the Created of a renewed store that has an origin. Peers thus sign, keep and
+// pass on the origin with the claim. Nothing is lost, since Created only orders the stores of one generation.
 func packOrigin(o origin.Origin) int64 { return -int64(o.Height*packedEras + min(o.Era, packedEras-1)) }
 
 func (c storeClaim) isZero() bool { return len(c.Signature) == 0 }

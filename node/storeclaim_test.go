@@ -32,7 +32,7 @@ var identifications = []struct {
 	{0, 1, func(r *rig, n *assembly, peer, proven p2p.PeerID, claim, remembered storeClaim) error {
 		answer := memberAnswer{Member: 1, Proof: n.members.domain.Sign(rigKey(1), []byte(proven)), Store: claim, Remembered: remembered}
 		r.peer(n.cfg, peer, answering(memberProtocol(), func(memberQuestion) memberAnswer { return answer }))
-		return n.authenticator.identify(r.ctx, peer, versionMax)
+		return n.authenticator.identify(r.ctx, peer)
 	}},
 	{4, 5, func(r *rig, n *assembly, peer, proven p2p.PeerID, claim, remembered storeClaim) error {
 		n.view.validators.Store(r.ctx, epochOf(4, 5))

@@ -183,9 +183,7 @@ func (s *surveyor) witnesses(ctx context.Context, peers []p2p.PeerID) []p2p.Peer
 // askLight asks the validators among some peers without waiting for them. Their answers show that
 // they run, and count only by weight.
 func (s *surveyor) askLight(ctx context.Context, scope *registry.Scope, peers []p2p.PeerID) {
-	peers = slices.DeleteFunc(peers, func(p p2p.PeerID) bool {
-		return !s.conduct.essential(ctx, p) || !s.follower.speaks(ctx, p, versionMax)
-	})
+	peers = slices.DeleteFunc(peers, func(p p2p.PeerID) bool { return !s.conduct.essential(ctx, p) })
 	for _, peer := range sorted(s.light.Load(ctx)) {
 		if !slices.Contains(peers, peer) {
 			s.noteLight(ctx, peer, peerProgress{})
@@ -227,12 +225,9 @@ func (s *surveyor) askAll(ctx context.Context, peers []p2p.PeerID) error {
 	answers, before := make([]peerProgress, len(peers)), s.latest.Load(ctx)
 	err := registry.Run(ctx, func(_ context.Context, scope *registry.Scope) error {
 		for i, peer := range peers {
-			if !s.follower.speaks(ctx, peer, versionMax) {
-				continue
-			}
 			scope.Go(string(peer), func(ctx context.Context) (err error) {
 				answers[i], err = askProgress(ctx, s.view, s.links, peer)
-				return contained(err) // b2de3a6 has that version, but lacks the protocol
+				return contained(err)
 			})
 		}
 		return nil

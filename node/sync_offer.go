@@ -50,7 +50,7 @@ func (s *stateSync) awaitOffer(ctx context.Context, peer p2p.PeerID) (bool, erro
 			return false, transient{fmt.Errorf("%w; then: %w", errMeasuring, err)}
 		case errors.Is(err, p2p.ErrGone):
 			return false, transient{err}
-		case err != nil: // an earlier release lacks the question
+		case err != nil: // the peer has not answered, which counts as no offer
 			return false, ctx.Err()
 		case !a.Busy:
 			return a.Found, nil

@@ -105,10 +105,9 @@ func TestOnlyABusyPeerIsWorthAskingForAnOfferAgain(t *testing.T) {
 	})
 }
 
-// shaking is the script of a peer that accepts handshakes up to a version.
-func (r *rig) shaking(version uint16) script {
+// shaking is the script of a peer that accepts handshakes.
+func (r *rig) shaking() script {
 	cfg := handshakeConfig(r.genesis, votingEngine().Name)
-	cfg.Versions = cfg.Versions[:version-versionMin+1]
 	return script{handshake.Protocol().ID(): func(ctx context.Context, c p2p.Conn) error {
 		_, err := handshake.Answer(ctx, c, cfg)
 		return err
@@ -118,7 +117,7 @@ func (r *rig) shaking(version uint16) script {
 func TestJoinThatTimesOutWhileAPeerMeasuresAllowsAReplay(t *testing.T) {
 	runRig(t, func(r *rig) {
 		cfg := r.config(forking, dialling("peer"))
-		r.peer(cfg, "peer", r.shaking(versionMax), r.withoutOffer(snapshotAnswer{Busy: true, Found: true}))
+		r.peer(cfg, "peer", r.shaking(), r.withoutOffer(snapshotAnswer{Busy: true, Found: true}))
 		ctx, cancel := env.WithTimeout(r.ctx, 3*time.Second)
 		defer cancel()
 		_, err := joinErased(ctx, cfg)
@@ -127,12 +126,16 @@ func TestJoinThatTimesOutWhileAPeerMeasuresAllowsAReplay(t *testing.T) {
 	})
 }
 
-func TestJoinNamesAPeerThatIsTooOldForCertificates(t *testing.T) {
+func TestJoinNamesAPeerOfAnOlderVersion(t *testing.T) {
 	runRig(t, func(r *rig) {
-		cfg := r.config(dialling("peer"))
-		r.peer(cfg, "peer", r.shaking(VersionHost-1))
+		cfg, older := r.config(dialling("peer")), handshakeConfig(r.genesis, votingEngine().Name)
+		older.Versions = []uint16{4, 5, 6}
+		r.peer(cfg, "peer", script{handshake.Protocol().ID(): func(ctx context.Context, c p2p.Conn) error {
+			_, err := handshake.Answer(ctx, c, older)
+			return err
+		}})
 		_, err := joinErased(r.ctx, cfg)
-		r.ErrorContains(err, "the peer has version 5")
+		r.ErrorContains(err, `has versions "[4 5 6]", we have "[7]"`)
 	})
 }
 

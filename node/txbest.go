@@ -113,7 +113,7 @@ func (s *rankedSink) Offer(ctx context.Context, raw []byte) error {
 
 // takeBest offers the peer's best transactions, until one finds no room.
 func (s *rankedSink) takeBest(ctx context.Context) {
-	answer, _ := askOnce(ctx, s.links, s.peer, bestProtocol(), bestQuestion{}) // earlier releases do not answer
+	answer, _ := askOnce(ctx, s.links, s.peer, bestProtocol(), bestQuestion{}) // without an answer there is nothing to take
 	refusals := 0
 	for _, raw := range answer.Txs[:min(len(answer.Txs), bestCountMax)] {
 		err := s.peerSink.Offer(ctx, raw)

@@ -128,10 +128,7 @@ func (au *authenticator) admitBonded(ctx context.Context, peer p2p.PeerID, a val
 }
 
 // identify runs the member protocol with a peer. After an error the peer must not be followed.
-func (au *authenticator) identify(ctx context.Context, peer p2p.PeerID, version uint16) error {
-	if version < versionMembers {
-		return nil
-	}
+func (au *authenticator) identify(ctx context.Context, peer p2p.PeerID) error {
 	asked := au.members.own.Load(ctx).self.Member
 	answer, err := askOnce(ctx, au.links, peer, memberProtocol(), memberQuestion{Member: asked})
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 type (
 	attestationQuestion struct {
 		_           struct{} `cbor:",toarray"`
-		From, Count uint64   // a Count of 0 asks for the header of block From, which older releases do not send
+		From, Count uint64   // a Count of 0 asks for the header of block From
 	}
 	attestationAnswer struct {
 		_      struct{} `cbor:",toarray"`
@@ -44,7 +44,7 @@ func attestationProtocol() request.Kind[attestationQuestion, attestationAnswer] 
 
 func (a *attester) session() node.Session {
 	serve := func(ctx context.Context, c p2p.Conn) error { return attestationProtocol().Serve(ctx, c, a.answer) }
-	return node.Session{Protocol: attestationProtocol().Protocol(), Start: a.pull, Serve: serve, Since: node.VersionHost}
+	return node.Session{Protocol: attestationProtocol().Protocol(), Start: a.pull, Serve: serve}
 }
 
 // answer ends before the first block of which this node knows nothing.

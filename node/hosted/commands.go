@@ -23,8 +23,9 @@ import (
 const markEvery = 16
 
 // checkedMarker returns the command by which a leader says that its ledger has accepted each block
-// that follows in its term. Older leaders also commit blocks that every member refuses and skips. To
-// older members the marker is a block that does not fit the chain, which they skip too.
+// that follows in its term. A log that v0.1.0 has written also holds blocks that every member refuses
+// and skips. Leaders must keep sending the marker: without it a member, also one of v0.8.0, skips a
+// committed block that its ledger refuses. It has the form of a block that fits no chain.
 func checkedMarker() []byte {
 	fields := chain.Fields{Slot: 1, BlockNo: 1, Prev: chain.HashOf([]byte("order/raft/checked")), BodyHash: chain.HashOf(nil)}
 	return chain.Block{Header: chain.NewHeader(fields, nil), Body: []byte{}}.Bytes()

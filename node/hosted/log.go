@@ -32,7 +32,7 @@ type machine struct {
 func (a *adapter) completeLog(e *node.Engine, p host.Protocol) (err error) {
 	f := newFeed(a, e.Finality.Verifier)
 	e.Finality.Height, e.Finality.Proof, e.Suspend = a.height, f.proof, f.gap.Exclusive
-	e.Sessions = []node.Session{{Protocol: feedProtocol().Protocol(), Start: f.pull, Serve: f.serve, Since: node.VersionHost}}
+	e.Sessions = []node.Session{{Protocol: feedProtocol().Protocol(), Start: f.pull, Serve: f.serve}}
 	if a.Key.IsZero() {
 		if a.Store == nil {
 			return errors.New("hosted: Config.Store is missing")

@@ -1,8 +1,6 @@
 package hosted_test
 
 import (
-	"context"
-	"slices"
 	"testing"
 	"time"
 
@@ -10,7 +8,6 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
-	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/recovery"
@@ -137,49 +134,23 @@ func TestLogThatAdoptsAnEraStillRefusesLostBlocks(t *testing.T) {
 	})
 }
 
-// withoutOrigins is the network of a release that lacks the protocol.
-type withoutOrigins struct{ node.Network }
-
-func (n withoutOrigins) Accept(ctx context.Context) (p2p.Incoming, error) {
-	for {
-		in, err := n.Network.Accept(ctx)
-		if err != nil || in.Protocol != origin.Protocol().ID() {
-			return in, err
-		}
-		in.Stream.Reset(p2p.CodeShutdown)
-	}
-}
-
-// Node 4 misses the restore, and is never upgraded.
-func TestRestoreByAReleaseWithoutOriginsUpgradesNodeByNode(t *testing.T) {
+// A restore by v0.4.0 or earlier has stored an era, but no origin. Node 4 has missed it.
+func TestRestoreWithoutAStoredOriginKeepsOutALostHistory(t *testing.T) {
 	long.SkipUnlessWide(t)
 	simulate(t, "tendermint", func(c *cluster) {
-		released := []int{1, 2, 3, 4}
-		c.BeforeStart = func(i int, cfg *config) {
-			if slices.Contains(released, i) {
-				cfg.Network = withoutOrigins{cfg.Network}
-				b := new(store.Batch)
-				b.Delete([]byte("node/origin"))
-				ticket, err := cfg.Store.Apply(c.Ctx, b, store.Durable)
-				c.NoError(err)
-				c.NoError(ticket.Wait(c.Ctx))
-			}
+		c.BeforeStart = func(_ int, cfg *config) {
+			b := new(store.Batch)
+			b.Delete([]byte("node/origin"))
+			ticket, err := cfg.Store.Apply(c.Ctx, b, store.Durable)
+			c.NoError(err)
+			c.NoError(ticket.Wait(c.Ctx))
 		}
 		backup := c.oldBackup(0, 1, 2, 3, 4)
-		c.Crash(0, 1, 2, 3)
-		c.beginEra(backup, 1, 1)
-		c.Await(1, "a lost decision", func(tx *stm.Tx, n *replica) bool { return len(n.Violations(tx)) > 0 })
-		c.ErrorIs(nodetest.Query(c, c.Node(1).Violations)[0], p2p.ErrUnproven)
-		c.Crash(4)
-		c.beginEra(backup, 1, 0, 2, 3)
+		c.Crash(0, 1, 2, 3, 4)
+		c.beginEra(backup, 1, 0, 1, 2, 3)
 		c.goOn(0, 1, 2, 3)
 		c.Start(4)
-		for i := 1; i < validators; i++ {
-			released = released[1:]
-			c.Crash(i)
-			c.Start(i)
-			c.goOn(0, 1, 2, 3)
-		}
+		c.goOn(0, 1, 2, 3)
 		c.Equal([]p2p.PeerID{"n1", "n2", "n3"}, nodetest.Query(c, c.Node(0).Peers))
 		c.ErrorContains(c.At[0].Warned(node.Mismatched), "n4 is of another history")
 	})

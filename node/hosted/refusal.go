@@ -15,7 +15,7 @@ import (
 // refusedKey holds the hash of the checked block at which this member last stopped.
 func (m *machine) refusedKey() []byte { return []byte("order/" + m.name + "/refused") }
 
-// markedKey holds the index of the first marker that this member has applied.
+// markedKey holds the index of the first marker that this member has applied. Stores of v0.3.0 and earlier lack it.
 func (m *machine) markedKey() []byte { return []byte("order/" + m.name + "/marked") }
 
 // alwaysChecked reports whether every leader of this protocol checks its blocks. Only those of v0.1.0 do not.
@@ -89,7 +89,7 @@ func (m *machine) storeRefusal(ctx context.Context, block chain.Hash) error {
 }
 
 func ledgerDiffers(cause error) error {
-	if !errors.Is(cause, node.ErrDiverged) { // from a Chain that is no node
+	if !errors.Is(cause, node.ErrDiverged) { // chain selection may refuse a block that the ledger has just executed
 		cause = fmt.Errorf("%w: %w", node.ErrDiverged, cause)
 	}
 	return fmt.Errorf("%w; restart it with the leader's version of the ledger", cause)

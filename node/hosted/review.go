@@ -24,7 +24,7 @@ var errNotAccepted = errors.New("hosted: too few members have accepted the leade
 // without looking at it, so a faulty ledger on the leader would otherwise decide alone.
 //
 // A block needs a majority, the leader included. If the leader has too few reviewers for that, because
-// members run an earlier release or are reached only by relay, it needs all reviewers that it has.
+// members are reached only by relay, it needs all reviewers that it has.
 type review struct {
 	*adapter
 	gap    *gap.Gap

@@ -43,7 +43,7 @@ func reviewProtocol() request.Kind[reviewQuestion, reviewAnswer] {
 }
 
 func (r *review) session() node.Session {
-	return node.Session{Protocol: reviewProtocol().Protocol(), Start: r.ask, Serve: r.serve, Since: node.VersionHost, MembersOnly: true, Optional: true}
+	return node.Session{Protocol: reviewProtocol().Protocol(), Start: r.ask, Serve: r.serve, MembersOnly: true, Optional: true}
 }
 
 // ask lists a member as a reviewer while the session lasts, and sends it the proposals that need it. A

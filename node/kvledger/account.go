@@ -64,8 +64,7 @@ func (r *rules) verifyAccount(_ chain.Genesis, b chain.Block, address string, pr
 	if err != nil {
 		return spec.Account{}, fmt.Errorf("%w: %w", lacking, err)
 	}
-	rest := parts.Rest() // empty if the prover is of a release that appends no balance
-	if len(rest) > 0 && !bytes.Equal(rest, appendBalance(nil, a.Balance)) {
+	if !bytes.Equal(parts.Rest(), appendBalance(nil, a.Balance)) {
 		return spec.Account{}, lacking
 	}
 	return a, nil

@@ -47,9 +47,10 @@ func TestOlderProgramVerifiesNoWrongBalance(t *testing.T) {
 			if c.want == funds {
 				require.NoError(t, err)
 				require.Equal(t, c.want, got.Balance)
-				withoutBalance := proof[:len(proof)-9] // as earlier releases make it
+				withoutBalance := proof[:len(proof)-9]
 				require.Equal(t, binary.BigEndian.AppendUint64([]byte{0x48}, funds), proof[len(withoutBalance):], "the released format")
-				require.Equal(t, got, must(old.Spec().Verify(ch.Genesis(), ch.Block(), address, withoutBalance)))
+				_, err = old.Spec().Verify(ch.Genesis(), ch.Block(), address, withoutBalance)
+				require.ErrorIs(t, err, kvledger.ErrVersion)
 			} else {
 				require.ErrorIs(t, err, kvledger.ErrVersion)
 				require.ErrorContains(t, err, "run a release that has version 1")

@@ -10,10 +10,10 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-func TestConsensusIsComparedFromItsVersionOn(t *testing.T) {
+func TestConsensusIsCompared(t *testing.T) {
 	speaks := func(consensus string, versions ...uint16) Config {
 		c := config("n", "g", versions...)
-		c.Consensus, c.ConsensusSince = consensus, 2
+		c.Consensus = consensus
 		return c
 	}
 	long := strings.Repeat("x", 1000)
@@ -21,13 +21,13 @@ func TestConsensusIsComparedFromItsVersionOn(t *testing.T) {
 		mine, theirs Config
 		version      uint16 // 0: refused
 	}{
-		"same":             {speaks("a", 1, 2), speaks("a", 1, 2), 2},
-		"different":        {speaks("a", 1, 2), speaks("b", 1, 2), 0},
-		"old initiator":    {speaks("a", 1), speaks("b", 1, 2), 1},
-		"old responder":    {speaks("a", 1, 2), speaks("b", 1), 1},
-		"unnamed":          {speaks("", 2), speaks("b", 2), 2},
-		"long and same":    {speaks(long, 2), speaks(long, 2), 2},
-		"long but another": {speaks(long+"a", 2), speaks(long+"b", 2), 0},
+		"same":                {speaks("a", 1, 2), speaks("a", 1, 2), 2},
+		"different":           {speaks("a", 1, 2), speaks("b", 1, 2), 0},
+		"in an older version": {speaks("a", 1), speaks("b", 1, 2), 0},
+		"unnamed responder":   {speaks("a", 2), speaks("", 2), 2},
+		"unnamed":             {speaks("", 2), speaks("b", 2), 2},
+		"long and same":       {speaks(long, 2), speaks(long, 2), 2},
+		"long but another":    {speaks(long+"a", 2), speaks(long+"b", 2), 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, b := p2ptest.Pipe(t.Context())

@@ -6,7 +6,7 @@
 //	Propose  (initiator)  -- Propose{network, genesis, versions} -->  Confirm
 //	Confirm  (responder)  -- Accept{version} | Refuse{field, value} -->  Done
 //
-// From version Config.ConsensusSince on, the responder first compares the consensus protocol:
+// A responder with Config.Consensus first compares the consensus protocol:
 //
 //	Confirm  (responder)  -- AskConsensus -->  Declare
 //	Declare  (initiator)  -- Consensus{name} -->  Decide

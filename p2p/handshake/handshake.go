@@ -23,10 +23,7 @@ type Config struct {
 	Accepted *Accepted  // where Answer writes whom it has accepted; may be nil
 
 	// Consensus names the consensus protocol. Two peers that both name one must name the same.
-	// It is compared only if their common version is at least ConsensusSince, which must be above
-	// every version of peers that do not know [MsgAskConsensus].
-	Consensus      string
-	ConsensusSince uint16
+	Consensus string
 }
 
 // ErrRefused is what every RefusedError wraps.
@@ -137,7 +134,7 @@ func Answer(ctx context.Context, c p2p.Conn, cfg Config) (version uint16, err er
 		return 0, err
 	}
 	version, refused := cfg.judge(c.Peer, m)
-	if refused != nil || cfg.Consensus == "" || version < cfg.ConsensusSince {
+	if refused != nil || cfg.Consensus == "" {
 		return cfg.conclude(ctx, c.Peer, confirm, version, refused)
 	}
 	declare, err := confirm.AskConsensus()

@@ -69,8 +69,7 @@ type MsgRefuse struct {
 	Value string
 }
 
-// MsgAskConsensus asks for the initiator's consensus protocol. It is sent only if the common
-// version is at least Config.ConsensusSince, because older peers cannot decode it.
+// MsgAskConsensus asks for the initiator's consensus protocol.
 type MsgAskConsensus struct{ table.Empty }
 
 // MsgConsensus names the initiator's consensus protocol. An empty name matches any.

@@ -3,7 +3,6 @@ package healing
 import (
 	"context"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -112,7 +111,6 @@ func TestPinBindsAReplayWithoutATrustPeriod(t *testing.T) {
 	}{
 		"block":         {"tendermint", 30 * time.Second},
 		"new node":      {"tendermint", 30 * time.Second},
-		"v0.2.0 peers":  {"tendermint", 30 * time.Second},
 		"trusted node":  {"tendermint", 4 * time.Second},
 		"validators":    {"tendermint", 4 * time.Second},
 		"longest chain": {"leaderschedule", 4 * time.Second},
@@ -133,9 +131,6 @@ func TestPinBindsAReplayWithoutATrustPeriod(t *testing.T) {
 					default:
 						cfg.JoinBlock = block
 					}
-					if name == "v0.2.0 peers" {
-						cfg.Network = withoutParts{cfg.Network}
-					}
 				}
 				if name == "new node" {
 					c.Wipe(joiner)
@@ -153,7 +148,7 @@ func TestPinBindsAReplayWithoutATrustPeriod(t *testing.T) {
 	}
 }
 
-func TestPinBindsAReplayFromPeersWithOnlyChainSync(t *testing.T) {
+func TestPinBindsAReplayOfTheLongestChain(t *testing.T) {
 	long.SkipUnlessWide(t)
 	for _, test := range []struct{ protocol, pin string }{{"leaderschedule", "block"}, {"leaderschedule", "node"}, {"praos", "node"}} {
 		t.Run(test.protocol+" "+test.pin, func(t *testing.T) {
@@ -166,7 +161,6 @@ func TestPinBindsAReplayFromPeersWithOnlyChainSync(t *testing.T) {
 				c.adjust = func(_ int, cfg *config) {
 					cfg.Retain = 0
 					cfg.CatchUp.TrustPeriod = trustPeriod
-					cfg.Network = withoutParts{cfg.Network}
 					if test.pin == "block" {
 						cfg.JoinBlock = block
 					} else {
@@ -186,13 +180,6 @@ func TestPinBindsAReplayFromPeersWithOnlyChainSync(t *testing.T) {
 			})
 		})
 	}
-}
-
-// withoutParts is a network on which no peer has the snapshot protocol.
-type withoutParts struct{ node.Network }
-
-func (n withoutParts) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p2p.Stream, error) {
-	return n.Network.Open(ctx, peer, strings.Replace(protocol, "snapshot-parts", "unknown", 1))
 }
 
 func TestFalseBlocksBehindTrueHeadersLeadToASnapshot(t *testing.T) {

@@ -31,7 +31,7 @@ func New(url string) (*Client, error) {
 
 // At returns a client on which [Get], Balance and Query read the state after a block, and [Simulate] fails.
 // It shares the connections and payments of c. A read fails unless the node retains that state, and Balance
-// also unless the block is final there and the node is newer than v0.7.0. The first block has height 1.
+// also unless the block is final there. The first block has height 1.
 func (c *Client) At(height chain.BlockNo) *Client {
 	past := *c
 	past.height = &height

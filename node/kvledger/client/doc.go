@@ -17,6 +17,6 @@
 //
 // # Limits
 //
-// The client trusts its node, which needs v0.4.0 or later. Package light verifies answers instead.
+// The client trusts its node. Package light verifies answers instead.
 // A Client has at most 4,096 calls of Send whose outcome is open. A journal keeps every payment.
 package client

@@ -113,7 +113,7 @@ func (s Source) Transitions(ctx context.Context, after chain.BlockNo) ([]light.C
 		return nil, err
 	}
 	var page [][]byte
-	if chain.Unmarshal(raw, &page) != nil { // a single certificate, which is all that earlier releases send
+	if chain.Unmarshal(raw, &page) != nil { // a single certificate, which fits no page or has no proof yet
 		page = [][]byte{raw}
 	}
 	return light.DecodePage(page)
