@@ -156,9 +156,10 @@ func TestStoreThatHasIgnoredAClaimStopsOnEnteringItsEra(t *testing.T) {
 		c.slots(time.Second, 1000)
 		c.Start(0, 1, 2, 3)
 		c.goOn(0, 1, 2, 3)
+		c.Sleep(100 * time.Millisecond) // the checkpoint must hold the block that has just become final
 		backup, origin := c.Checkpoint(0), c.Height(0)
 		c.Reach(origin+1, 3)
-		c.Sleep(5 * time.Millisecond)
+		c.Stop(3) // a power loss could take that block
 		c.Crash(0, 1, 2, 3)
 		old := c.At[3].Disk
 		c.beginEra(backup, 1, 0, 1, 2, 3)
