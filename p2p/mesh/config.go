@@ -19,8 +19,8 @@ type Session struct {
 	Start    func(ctx context.Context, c p2p.Conn) error // the initiator; it runs again at most 2 s after it returns
 	Serve    func(ctx context.Context, c p2p.Conn) error // the responder
 
-	// ServeMax is how many calls of Serve one peer may have at once. The default is 1. A further session
-	// replaces the oldest, so set it above the number of requests that a peer lets overlap.
+	// ServeMax is how many calls of Serve one peer may have at once. A further session replaces the
+	// oldest. The default is Protocol.SessionsPerPeer, which is 16 for a request.Kind, or else 1.
 	ServeMax int
 }
 

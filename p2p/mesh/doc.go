@@ -23,7 +23,7 @@
 //
 // # Limits
 //
-// Run opens one session per peer and protocol, and serves Session.ServeMax, by default one. A further
+// Run opens one session per peer and protocol, and serves Session.ServeMax of them. A further
 // one replaces the oldest. The network bounds the peers and their streams. Run has no handshake,
 // discovery or bandwidth limit: see packages handshake, governor and account. Without
 // Config.UnsupportedPause, Run asks a peer that lacks a protocol again every 1 to 2 s.

@@ -124,11 +124,17 @@ func TestNewStreamReplacesTheOld(t *testing.T) {
 }
 
 func TestSessionsOverlapUpToServeMax(t *testing.T) {
+	t.Run("set", func(t *testing.T) { threeSessionsOverlap(t, 3, 0) })
+	t.Run("the protocol's", func(t *testing.T) { threeSessionsOverlap(t, 0, 3) })
+	t.Run("below the protocol's", func(t *testing.T) { threeSessionsOverlap(t, 3, 16) })
+}
+
+func threeSessionsOverlap(t *testing.T, serveMax, sessionsPerPeer int) {
 	simulate(t, func(w world) {
 		var a counter
 		sessions := a.sessions("x")
 		sessions[0].Start = nil
-		sessions[0].ServeMax = 3
+		sessions[0].ServeMax, sessions[0].Protocol.SessionsPerPeer = serveMax, sessionsPerPeer
 		w.run("a", mesh.Config{Sessions: sessions})
 		b := w.join("b")
 		_, err := b.Connect(w.ctx, "a")

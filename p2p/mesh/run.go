@@ -34,7 +34,7 @@ func Run(ctx context.Context, c Config) error {
 		}
 		limits := map[string]int{}
 		for _, session := range c.Sessions {
-			limits[session.Protocol.ID()] = session.ServeMax
+			limits[session.Protocol.ID()] = cmp.Or(session.ServeMax, session.Protocol.SessionsPerPeer)
 			if session.Start != nil {
 				s.Go(session.Protocol.Name, func(ctx context.Context) error { return r.startWithAll(ctx, session) })
 			}

@@ -39,7 +39,7 @@ func ExampleAsker_Invalid() {
 		net := simnet.New(simnet.Config{})
 		server, _ := net.Join(ctx, "server", simnet.NodeConfig{})
 		client, _ := net.Join(ctx, "client", simnet.NodeConfig{})
-		session := mesh.Session{Protocol: squares.Protocol(), ServeMax: 8, Serve: func(ctx context.Context, c p2p.Conn) error {
+		session := mesh.Session{Protocol: squares.Protocol(), Serve: func(ctx context.Context, c p2p.Conn) error {
 			return squares.Serve(ctx, c, func(_ context.Context, q number) (number, error) { return number{min(q.N*q.N, 10)}, nil })
 		}}
 		s.Go("server", func(ctx context.Context) error {
