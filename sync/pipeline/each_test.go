@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simtest"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/pipeline"
@@ -240,4 +242,30 @@ func TestEachAndMapKeepNoFinishedValues(t *testing.T) {
 		results := pipeline.Map(in, pipeline.PoolConfig{Workers: 3, Capacity: 3, Unordered: true}, echo)
 		return results(t.Context(), func(*parcel) error { return nil })
 	}), keptMax)
+}
+
+func TestEachStartsAWorkerOnlyForAValueThatWaits(t *testing.T) {
+	run := func(limit int, gap time.Duration) (workers, steps int) {
+		r := sim.Run(1, func(ctx context.Context) error {
+			stream := func(ctx context.Context, emit func(int) error) error {
+				return count(10)(ctx, func(n int) error { return errors.Join(emit(n), env.Sleep(ctx, gap)) })
+			}
+			tracer := registry.WithTracer(func(_ context.Context, e registry.Event) {
+				if e.What == "started" && e.Name == "worker" {
+					workers++
+				}
+			})
+			return registry.Run(ctx, func(ctx context.Context, _ *registry.Scope) error {
+				return pipeline.Each(ctx, stream, limit, func(ctx context.Context, _ int) error { return env.Sleep(ctx, 5*time.Second) })
+			}, tracer)
+		})
+		require.NoError(t, r.Err)
+		return workers, r.Steps
+	}
+	for gap, want := range map[time.Duration]int{0: 10, 2 * time.Second: 3, time.Minute: 1} {
+		workers, steps := run(math.MaxInt, gap)
+		require.Equal(t, want, workers, gap)
+		_, stepsWithTen := run(10, gap)
+		require.Equal(t, stepsWithTen, steps, gap)
+	}
 }
