@@ -8,9 +8,9 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/loadcache"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/sync/cache"
 	"github.com/synodkit/synod/sync/gate"
 )
 
@@ -20,7 +20,7 @@ type database[S any] struct {
 	disk  disk.Chain
 	start chain.Tip // of the oldest block that is stored, or the genesis
 
-	served *cache.Cache[chain.Hash, chain.Block] // stored blocks that were asked for lately
+	served *loadcache.Cache[chain.Hash, chain.Block] // stored blocks that were asked for lately
 
 	// Written by the selection task alone.
 	base     *stm.Var[chain.Tip]

@@ -9,8 +9,8 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/internal/loadcache"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/sync/cache"
 )
 
 func (c *database[S]) Block(ctx context.Context, p chain.Point) (chain.Block, error) {
@@ -190,9 +190,9 @@ const (
 	servedFor        = 2 * time.Second
 )
 
-func newServedCache() *cache.Cache[chain.Hash, chain.Block] {
+func newServedCache() *loadcache.Cache[chain.Hash, chain.Block] {
 	weigh := func(b chain.Block) int { return max(len(b.Body), servedEntryBytes) }
-	return cache.New[chain.Hash](cache.Config[chain.Block]{Capacity: servedBytesMax, TTL: servedFor, Weigh: weigh})
+	return loadcache.New[chain.Hash](loadcache.Config[chain.Block]{Capacity: servedBytesMax, TTL: servedFor, Weigh: weigh})
 }
 
 // lost tells a block that has left from one that is unreadable.

@@ -214,8 +214,11 @@ func waitInAPool(ctx context.Context) error {
 }
 
 func waitForALoad(ctx context.Context) error {
-	_, err := cache.New[int](cache.Config[int]{Capacity: 1, TTL: time.Hour}).Get(ctx, 1, func(ctx context.Context) (int, error) { return 0, never(ctx) })
-	return err
+	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		c := cache.New[int](ctx, s, cache.Config[int]{Capacity: 1, TTL: time.Hour})
+		_, err := c.Get(ctx, 1, func(ctx context.Context) (int, error) { return 0, never(ctx) })
+		return err
+	})
 }
 
 func waitForAnEvent(ctx context.Context) error {

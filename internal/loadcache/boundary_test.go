@@ -1,4 +1,4 @@
-package cache
+package loadcache
 
 import (
 	"context"
@@ -16,7 +16,7 @@ func TestCapacityAndTTLMustBePositive(t *testing.T) {
 	require.Panics(t, func() { New[int](Config[int]{Capacity: 1, TTL: 0}) })
 }
 
-func TestLimitsOfServeMustNotBeNegative(t *testing.T) {
+func TestLimitsOfLoadsMustNotBeNegative(t *testing.T) {
 	require.Panics(t, func() { New[int](Config[int]{Capacity: 1, TTL: 1, LoadTimeout: -1}) })
 	require.PanicsWithValue(t, "cache: LoadTimeout is 0s and LoadsMax is -1, minimum is 0", func() {
 		New[int](Config[int]{Capacity: 1, TTL: 1, LoadsMax: -1})

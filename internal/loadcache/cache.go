@@ -1,39 +1,38 @@
-package cache
+package loadcache
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"hash/maphash"
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/stm/persist"
 )
 
-// Config configures a Cache. Capacity and TTL are required.
+// Config is cache.Config, which documents the fields.
 type Config[V any] struct {
-	// Capacity is the most entries, or with Weigh the most total weight. A value heavier than that
-	// goes to the callers waiting for it but is not stored.
-	Capacity int
-	// TTL is how long a value is kept after its load has finished.
-	TTL time.Duration
-	// Weigh returns the weight of a value, such as its bytes. Every value weighs at least 1.
-	Weigh func(V) int
-
-	// LoadTimeout limits a load that Cache.Serve runs. The default is one minute.
+	Capacity    int
+	TTL         time.Duration
+	Weigh       func(V) int
 	LoadTimeout time.Duration
-	// LoadsMax is how many loads Cache.Serve runs at once. Further loads run on their callers. The
-	// default is 1,024.
-	LoadsMax int
+	LoadsMax    int
 }
 
-// Cache maps keys to loaded values. Make one with New.
+const (
+	loadTimeoutDefault = time.Minute
+	loadsMaxDefault    = 1024
+)
+
+// Cache maps keys to loaded values. Make one with New or NewIn.
 type Cache[K comparable, V any] struct {
 	cfg     Config[V]
 	stored  *stm.Var[entries[K, V]]
 	flights *stm.Var[persist.Trie[K, *flight[V]]]
-	loader  *loader
+	loader  *loader // nil without a scope
 }
 
 // entries is an immutable set of stored values. All have one TTL, so the oldest expires first.
@@ -52,7 +51,15 @@ type entry[K comparable, V any] struct {
 	expires time.Time
 }
 
-// New returns an empty cache.
+// NewIn returns an empty cache whose loads run under a daemon of s.
+func NewIn[K comparable, V any](ctx context.Context, s *registry.Scope, cfg Config[V]) *Cache[K, V] {
+	cfg.LoadTimeout = cmp.Or(cfg.LoadTimeout, loadTimeoutDefault)
+	c := New[K](cfg)
+	c.loader = startLoader(ctx, s, cmp.Or(cfg.LoadsMax, loadsMaxDefault))
+	return c
+}
+
+// New returns an empty cache whose loads run on their callers.
 func New[K comparable, V any](cfg Config[V]) *Cache[K, V] {
 	if cfg.Capacity < 1 || cfg.TTL <= 0 {
 		panic(fmt.Sprintf("cache: Capacity is %d and TTL is %v, both must be positive", cfg.Capacity, cfg.TTL))
@@ -68,7 +75,6 @@ func New[K comparable, V any](cfg Config[V]) *Cache[K, V] {
 		cfg:     cfg,
 		stored:  stm.NewVar(empty).Label("cache"),
 		flights: stm.NewVar(persist.NewTrie[K, *flight[V]](hash)).Label("cache.loads"),
-		loader:  newLoader(cmp.Or(cfg.LoadsMax, loadsMaxDefault)),
 	}
 }
 
@@ -95,6 +101,17 @@ func (s entries[K, V]) without(key K) entries[K, V] {
 		s.byKey, s.byAge, s.weight = s.byKey.Delete(key), s.byAge.Delete(e.seq), s.weight-e.weight
 	}
 	return s
+}
+
+// weigh returns the weight of a load's value, or 0 beside an error.
+func (c *Cache[K, V]) weigh(v V, err error) int {
+	switch {
+	case err != nil:
+		return 0
+	case c.cfg.Weigh == nil:
+		return 1
+	}
+	return max(1, c.cfg.Weigh(v))
 }
 
 func (c *Cache[K, V]) store(tx *stm.Tx, key K, v V, weight int) {

@@ -1,4 +1,4 @@
-package cache
+package loadcache
 
 import (
 	"context"
@@ -8,15 +8,18 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// flight is the load of one key, shared by its callers. Until there is a result, one of them or
-// Cache.Serve loads.
+// flight is the loading of one key, shared by its callers. Until there is a result, one of them leads
+// it, which means that its function loads, and the others wait.
 type flight[V any] struct {
 	waiters *stm.Var[waiters]
 	result  *stm.Var[*result[V]]
+
+	abandoned  stm.Var[*detached[V]] // the load of a leader that has left, or nil
+	leaderless stm.Var[bool]         // there is only that load, so the next caller leads
 }
 
 func newFlight[V any]() *flight[V] {
-	return &flight[V]{stm.NewVar(noWaiters()), stm.NewVar[*result[V]](nil).Label("cache.loading")}
+	return &flight[V]{waiters: stm.NewVar(noWaiters()), result: stm.NewVar[*result[V]](nil).Label("cache.loading")}
 }
 
 type result[V any] struct {
@@ -24,15 +27,14 @@ type result[V any] struct {
 	err   error
 }
 
-// Get returns the value stored for key. Otherwise it waits for the load in progress, or calls load
-// with ctx and stores the result. It returns the error of the load, or of ctx if that ends a wait.
-// While [Cache.Serve] runs, it calls load instead, and the load outlives ctx.
+// Get returns the value stored for key. Otherwise it waits for the load in progress, or starts load
+// and stores the result. It returns the error of the load, or of ctx if that ends a wait.
 func (c *Cache[K, V]) Get(ctx context.Context, key K, load func(ctx context.Context) (V, error)) (V, error) {
 	if same := key; same != key { // a NaN could be neither found nor evicted
 		return load(ctx)
 	}
 	deadline, _ := ctx.Deadline()
-	at, err := stm.Query(ctx, func(tx *stm.Tx) lookup[V] { return c.join(tx, key, deadline, load) })
+	at, err := stm.Query(ctx, func(tx *stm.Tx) lookup[V] { return c.join(tx, key, deadline) })
 	if err != nil || at.flight == nil {
 		return at.value, err
 	}
@@ -46,6 +48,11 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K, load func(ctx context.Cont
 			return r.value, r.err
 		}
 	}
+	if c.loader != nil {
+		if r := c.delegate(ctx, key, at.flight, load); r != nil {
+			return r.value, r.err
+		}
+	}
 	return c.lead(ctx, key, at.flight, load)
 }
 
@@ -53,10 +60,10 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K, load func(ctx context.Cont
 type lookup[V any] struct {
 	value  V
 	flight *flight[V]
-	waiter *waiter // nil if the caller must load
+	waiter *waiter // nil if the caller leads
 }
 
-func (c *Cache[K, V]) join(tx *stm.Tx, key K, deadline time.Time, load func(context.Context) (V, error)) lookup[V] {
+func (c *Cache[K, V]) join(tx *stm.Tx, key K, deadline time.Time) lookup[V] {
 	if v, ok := c.Peek(tx, key); ok {
 		return lookup[V]{value: v}
 	}
@@ -65,9 +72,11 @@ func (c *Cache[K, V]) join(tx *stm.Tx, key K, deadline time.Time, load func(cont
 	if !ok {
 		f = newFlight[V]()
 		c.flights.Set(tx, flights.Set(key, f))
-		if !c.detach(tx, key, f, load) {
-			return lookup[V]{flight: f}
-		}
+		return lookup[V]{flight: f}
+	}
+	if f.leaderless.Get(tx) { // the abandoned load may hang, so the caller does not just wait for it
+		f.leaderless.Set(tx, false)
+		return lookup[V]{flight: f}
 	}
 	all, me := f.waiters.Get(tx).with(deadline)
 	f.waiters.Set(tx, all)
@@ -83,28 +92,49 @@ func (at lookup[V]) await(tx *stm.Tx) (*result[V], error) {
 	return r, nil
 }
 
-// lead runs load and publishes its result. After a cancellation or a panic it hands the flight on.
+// lead runs load on the caller and publishes its result. After a cancellation or a panic it hands the
+// flight on.
 func (c *Cache[K, V]) lead(ctx context.Context, key K, f *flight[V], load func(context.Context) (V, error)) (V, error) {
 	var r *result[V]
-	weight := 1
-	defer commit(ctx, func(tx *stm.Tx) {
-		if r == nil {
-			c.handOn(tx, key, f)
-			return
-		}
-		f.result.Set(tx, r)
-		if c.remove(tx, key, f) && r.err == nil {
-			c.store(tx, key, r.value, weight)
-		}
-	})
+	weight := 0
+	defer func() {
+		loser, _ := stm.Query(env.WithoutCancel(ctx), func(tx *stm.Tx) *detached[V] { // never waits
+			if r == nil {
+				c.handOn(tx, key, f)
+				return nil
+			}
+			return c.publish(tx, key, f, r, weight)
+		})
+		loser.stop()
+	}()
 	v, err := load(ctx)
-	if err == nil && c.cfg.Weigh != nil {
-		weight = max(1, c.cfg.Weigh(v))
-	}
+	weight = c.weigh(v, err)
 	if err == nil || !ended(ctx) {
 		r = &result[V]{v, err}
 	}
 	return v, err
+}
+
+// publish gives a flight its result, unless it has one. It returns the abandoned load if that is now
+// needless, for the caller to stop after the transaction.
+func (c *Cache[K, V]) publish(tx *stm.Tx, key K, f *flight[V], r *result[V], weight int) (loser *detached[V]) {
+	if f.result.Get(tx) != nil {
+		return nil
+	}
+	f.result.Set(tx, r)
+	listed, abandoned := c.remove(tx, key, f), f.abandoned.Get(tx)
+	switch {
+	case listed && r.err == nil:
+		c.store(tx, key, r.value, weight)
+	case listed && abandoned != nil: // it goes on, or a backend that refuses a second load would never finish one
+		next := newFlight[V]()
+		next.abandoned.Set(tx, abandoned)
+		next.leaderless.Set(tx, true)
+		abandoned.flight.Set(tx, next)
+		c.flights.Set(tx, c.flights.Get(tx).Set(key, next))
+		return nil
+	}
+	return abandoned
 }
 
 // ended reports whether ctx has ended or is past its deadline. A connection that was given the same
@@ -124,13 +154,16 @@ func (c *Cache[K, V]) leave(tx *stm.Tx, key K, at lookup[V]) {
 	}
 }
 
-// handOn chooses the waiter that loads next, or ends the flight if there is none.
+// handOn chooses the waiter that leads next. Without one, the flight lasts as long as its abandoned load.
 func (c *Cache[K, V]) handOn(tx *stm.Tx, key K, f *flight[V]) {
 	all := f.waiters.Get(tx)
-	if next := all.successor(); next != nil {
+	switch next := all.successor(); {
+	case next != nil:
 		next.chosen.Set(tx, true)
 		f.waiters.Set(tx, all.without(next))
-	} else {
+	case f.abandoned.Get(tx) != nil:
+		f.leaderless.Set(tx, true)
+	default:
 		c.remove(tx, key, f)
 	}
 }

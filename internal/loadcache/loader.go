@@ -1,10 +1,7 @@
-package cache
+package loadcache
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
@@ -13,39 +10,8 @@ import (
 	"github.com/synodkit/synod/sync/queue"
 )
 
-const (
-	loadTimeoutDefault = time.Minute
-	loadsMaxDefault    = 1024
-)
-
-// Serve runs the loads of the cache until ctx ends, so that a load goes on when its callers leave.
-// Start it as a daemon: scope.Daemon(ctx, "cache", c.Serve).
-//
-// A load then runs under the context of Serve, limited by Config.LoadTimeout, and does not see the
-// values of its caller's context. It must use nothing that is valid only until Get returns. If it
-// panics, Serve returns a *registry.PanicError. Once Serve has ended, the callers load again.
-func (c *Cache[K, V]) Serve(ctx context.Context, ready func()) error {
-	return c.loader.serve(ctx, ready)
-}
-
-// detach hands the load of a new flight to Serve, and reports whether Serve took it.
-func (c *Cache[K, V]) detach(tx *stm.Tx, key K, f *flight[V], load func(context.Context) (V, error)) bool {
-	limited := func(ctx context.Context) (V, error) {
-		ctx, cancel := env.WithTimeout(ctx, cmp.Or(c.cfg.LoadTimeout, loadTimeoutDefault)) //stmvet:ok Serve runs this later
-		defer cancel()
-		return load(ctx)
-	}
-	return c.loader.offer(tx, job{
-		run:     func(ctx context.Context) { _, _ = c.lead(ctx, key, f, limited) }, // the waiters get the result
-		abandon: func(tx *stm.Tx) { c.handOn(tx, key, f) },
-	})
-}
-
-// job is an accepted load. Exactly one of its functions is called.
-type job struct {
-	run     func(context.Context)
-	abandon func(*stm.Tx)
-}
+// job is an accepted load. It is called exactly once, with an ended context if the loader has stopped.
+type job func(context.Context)
 
 // loader runs each job on a task of its own.
 type loader struct {
@@ -55,10 +21,16 @@ type loader struct {
 	serving stm.Var[bool]
 }
 
-func newLoader(jobsMax int) *loader {
-	return &loader{jobsMax: jobsMax, queued: queue.FIFO(jobsMax, queue.Wait[job]())}
+// startLoader returns a loader that serves until s closes.
+func startLoader(ctx context.Context, s *registry.Scope, jobsMax int) *loader {
+	l := &loader{jobsMax: jobsMax, queued: queue.FIFO(jobsMax, queue.Wait[job]())}
+	// The daemon is ready at once, and the end of ctx must not stop it. So this fails only if s is
+	// closing, and then the loader takes no job, as after the end of s.
+	_ = s.Daemon(env.WithoutCancel(ctx), "cache", l.serve)
+	return l
 }
 
+// offer reports whether the loader has taken j.
 func (l *loader) offer(tx *stm.Tx, j job) bool {
 	if !l.serving.Get(tx) || l.jobs.Get(tx) == l.jobsMax {
 		return false
@@ -68,23 +40,16 @@ func (l *loader) offer(tx *stm.Tx, j job) bool {
 	return true
 }
 
-var errServing = errors.New("cache: Serve is running already")
-
 func (l *loader) serve(ctx context.Context, ready func()) error {
-	err := stm.Do(ctx, func(tx *stm.Tx) error {
-		if l.serving.Get(tx) {
-			return errServing
-		}
-		l.serving.Set(tx, true)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	defer commit(ctx, l.close)
+	l.serving.Store(ctx, true)
 	ready()
-	return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		l.startNext(s)
+		_ = stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry }) // until ctx ends
+		left, _ := stm.Query(ctx, l.close)                           // never waits
+		for _, j := range left {
+			j(ctx)
+		}
 		return nil
 	})
 }
@@ -99,16 +64,13 @@ func (l *loader) startNext(s *registry.Scope) {
 		}
 		defer commit(ctx, func(tx *stm.Tx) { l.jobs.Set(tx, l.jobs.Get(tx)-1) })
 		l.startNext(s)
-		j.run(ctx)
+		j(ctx)
 		return nil
 	})
 }
 
-// close returns the queued jobs to their callers.
-func (l *loader) close(tx *stm.Tx) {
+// close refuses further jobs, and returns those that have no task.
+func (l *loader) close(tx *stm.Tx) []job {
 	l.serving.Set(tx, false)
-	l.jobs.Set(tx, 0)
-	for _, j := range prop.Rest(tx, l.queued, l.jobsMax) {
-		j.abandon(tx)
-	}
+	return prop.Rest(tx, l.queued, l.jobsMax)
 }

@@ -4,23 +4,26 @@
 // # Concepts
 //
 // [Cache.Get] returns a stored value or loads it. Concurrent calls for one key share one load.
-// If a load can take longer than a caller waits, run [Cache.Serve], or that load never finishes.
+// Loads run on tasks of the scope given to [New], so a load finishes even if no caller waits that long.
 //
 // # Concurrency
 //
-// A Cache is safe for concurrent use. Without Serve, a load runs on one of its callers. If
-// that caller is cancelled or panics, the waiter with the most time left takes over with its own
-// function, so no caller receives another's cancellation. Values are shared and must not be
-// modified. A load must not ask for its own key.
+// A Cache is safe for concurrent use. If the caller that started a load leaves, the waiter with the
+// most time left starts its own function, so a load that hangs holds up nobody for long. The abandoned
+// load goes on for Config.LoadTimeout, unless the key has an older one. So two loads of a key can run
+// at once. The first value wins, and cancels the other load.
+//
+// Values are shared and must not be modified. A load must not ask for its own key.
 //
 // # Errors
 //
-// The error of a load goes to every caller waiting for it and is not stored. An invalid
-// configuration panics.
+// The error of a load goes to every caller waiting for it and is not stored. That of an abandoned
+// load goes to nobody, and no caller receives another's cancellation. A panic of a load fails the
+// scope. An invalid configuration panics.
 //
 // # Limits
 //
 // When the cache is full, the oldest entries are evicted. Expired entries are never returned; their
 // memory is released when the next value is stored. Loads in progress are bounded by the number of
-// callers plus Config.LoadsMax.
+// callers plus Config.LoadsMax. A miss costs one task.
 package cache

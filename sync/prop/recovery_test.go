@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/cache"
 	"github.com/synodkit/synod/sync/cell"
@@ -123,7 +124,6 @@ func carriers() map[string]func(*steadyLoad) requestFunc {
 func gates() map[string]func(*steadyLoad, context.Context, int) error {
 	permits, lock, limiter := gate.NewSemaphore(4), gate.NewRAWLock(), gate.NewLimiter(serviceTime, 400)
 	barrier, leases, bucket := gate.NewBarrier(4), gate.NewLeases[int]("leases"), gate.NewLeakyBucket(serviceTime, 4)
-	hot := cache.New[int](cache.Config[int]{Capacity: 1, TTL: time.Second})
 	return map[string]func(*steadyLoad, context.Context, int) error{
 		"Semaphore": func(l *steadyLoad, ctx context.Context, i int) error { return permits.With(ctx, 4-i%4, l.work) },
 		"locks": func(l *steadyLoad, ctx context.Context, i int) error {
@@ -159,12 +159,24 @@ func gates() map[string]func(*steadyLoad, context.Context, int) error {
 			}
 			return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(bucket.Fill(tx, 1)); return nil })
 		},
-		"Cache": func(l *steadyLoad, ctx context.Context, _ int) error {
-			_, err := hot.Get(ctx, 0, func(ctx context.Context) (int, error) {
-				return 1, errors.Join(l.work(ctx), env.Sleep(ctx, 200*time.Millisecond))
-			})
-			return err
-		},
+	}
+}
+
+func hotKey(l *steadyLoad) requestFunc {
+	made := make(chan *cache.Cache[int, int], 1)
+	l.serve(func(ctx context.Context) error {
+		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			made <- cache.New[int](ctx, s, cache.Config[int]{Capacity: 1, TTL: time.Second})
+			<-ctx.Done()
+			return ctx.Err()
+		})
+	})
+	hot := <-made
+	return func(ctx context.Context, _ int) error {
+		_, err := hot.Get(ctx, 0, func(ctx context.Context) (int, error) {
+			return 1, errors.Join(l.work(ctx), env.Sleep(ctx, 200*time.Millisecond))
+		})
+		return err
 	}
 }
 
@@ -179,6 +191,7 @@ func TestPrimitivesRecoverFromAStallUnderSteadyLoad(t *testing.T) {
 		},
 	} {
 		all := carriers()
+		all["Cache"] = hotKey
 		for name, request := range gates() {
 			all[name] = func(l *steadyLoad) requestFunc {
 				return func(ctx context.Context, i int) error { return request(l, ctx, i) }

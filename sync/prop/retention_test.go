@@ -76,8 +76,7 @@ func containers(t *testing.T, s *registry.Scope) map[string]passage {
 	subscribe() // never reads
 	stuck := runningPool(t, s, true)
 	require.NoError(t, sendOnly(stuck)(t.Context(), nil))
-	loaded := cache.New[string](cache.Config[parcel]{Capacity: 4, TTL: time.Hour})
-	require.NoError(t, s.Daemon(t.Context(), "cache", loaded.Serve))
+	loaded := cache.New[string](t.Context(), s, cache.Config[parcel]{Capacity: 4, TTL: time.Hour})
 
 	return map[string]passage{
 		"FIFO":                   through(t, queue.FIFO(4, queue.Wait[parcel]())),

@@ -11,12 +11,12 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/loadcache"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/node/kvledger/js"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/sync/cache"
 )
 
 //go:embed page
@@ -78,7 +78,7 @@ func Open(s *registry.Scope, c Config) (*Dashboard, error) {
 }
 
 func newDashboard(c Config) *Dashboard {
-	d := &Dashboard{config: c, collector: newCollector(c.Nodes), shared: cache.New[struct{}](cache.Config[state]{Capacity: 1, TTL: 250 * time.Millisecond})}
+	d := &Dashboard{config: c, collector: newCollector(c.Nodes), shared: loadcache.New[struct{}](loadcache.Config[state]{Capacity: 1, TTL: 250 * time.Millisecond})}
 	routes := []api.Route{
 		api.JSON("GET /api/state", "", func(r *http.Request) (state, error) { return d.state(r.Context()) }),
 		api.JSON("GET /api/network", "", d.describe),
@@ -149,7 +149,7 @@ func (d *Dashboard) describe(*http.Request) (description, error) {
 	return out, nil
 }
 
-// stateCache is a cache.Cache that importers need not compile.
+// stateCache is a loadcache.Cache that importers need not compile.
 type stateCache interface {
 	Get(context.Context, struct{}, func(context.Context) (state, error)) (state, error)
 }

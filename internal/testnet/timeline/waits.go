@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/loadcache"
 	"github.com/synodkit/synod/internal/ruletap"
 	"github.com/synodkit/synod/internal/testnet/api"
-	"github.com/synodkit/synod/sync/cache"
 )
 
 const (
@@ -35,7 +35,7 @@ type answerCache interface {
 
 //go:noinline
 func newTables() *tables {
-	return &tables{recent: cache.New[struct{}](cache.Config[[]api.Wait]{Capacity: 1, TTL: answerReuse})}
+	return &tables{recent: loadcache.New[struct{}](loadcache.Config[[]api.Wait]{Capacity: 1, TTL: answerReuse})}
 }
 
 // Running implements ruletap.Observer.

@@ -43,7 +43,7 @@ func blockWorkloads() []workload {
 			r.measure(ctx, 1, func() { check(send(ctx)); check(recv(ctx)) })
 		}},
 		{"cache.Cache: n callers of one load, one delivery", func(ctx context.Context, r *trial) {
-			c := cache.New[*cell.Promise[int]](cache.Config[int]{Capacity: 4, TTL: time.Hour})
+			c := cache.New[*cell.Promise[int]](ctx, r.scope, cache.Config[int]{Capacity: 4, TTL: time.Hour})
 			r.oneShots(ctx, func(context.Context) (fire, wait operation) {
 				p := cell.NewPromise[int]()
 				load := func(ctx context.Context) (int, error) { return stm.Atomically(ctx, p.Await) }
