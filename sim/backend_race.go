@@ -44,7 +44,7 @@ func (e *engine) open() (done func()) {
 	if e.face = e; !e.races {
 		return func() {}
 	}
-	e.face = &remote{e}
+	e.face = &remote{e, &e.watch}
 	e.births = make(chan *actor)
 	go nurse(e.births)
 	return func() {

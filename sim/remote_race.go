@@ -13,7 +13,10 @@ import (
 
 // remote is the engine as actors see it: every method is a call that the task's coroutine does. Within the engine, on a coroutine, it is the
 // engine itself.
-type remote struct{ e *engine }
+type remote struct {
+	e *engine
+	*watch
+}
 
 // call is one call: what is to be done and what came of it. Both sides look at it in functions that the detector does not see.
 type call struct {

@@ -24,6 +24,10 @@ type watch struct {
 	running atomic.Pointer[Task] // whose turn it is
 }
 
+// Working counts as a beat. A long computation that is sure to end calls it, from any goroutine, so that the speed
+// of the machine does not decide the run.
+func (w *watch) Working() { w.beat.Add(1) }
+
 // beatEvery steps count as one beat. A run that takes fewer in the limit is stuck.
 const beatEvery = 8
 

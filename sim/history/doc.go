@@ -4,21 +4,21 @@
 // # Concepts
 //
 // A [History] has every operation from its call to its answer, in the order of one clock that counts calls and answers. An operation without an answer may still come
-// about at any time, or never: a model accepts a nil output for whatever state there is.
+// about at any time, or never: a model accepts a nil output for whatever state there is. An answer of nil reaches the model as [Nil].
 //
 // # Concurrency
 //
-// Any task may add to a History. [History.Do] lasts as long as the operation. [History.Check] computes on its caller's task, and ctx does not end that: call it
+// Any task may add to a History. [History.Do] lasts as long as the operation. [History.Check] computes without letting a simulation take a step: call it
 // when the clients are done.
 //
 // # Errors
 //
-// [History.Check] gives [ErrNotLinearizable]; an operation that says [ErrNothing] has had no effect and is left out.
+// [History.Check] gives [ErrNotLinearizable], or [ErrTooHard] if it gives up; an operation that says [ErrNothing] has had no effect and is left out.
 //
 // # Limits
 //
 // To judge a history is NP-complete: keep to some hundreds of operations on what one model holds, or give the model a partition by key. Operations without an answer
-// cost most.
+// cost most. A check gives up after 50 million steps of the model for one partition.
 //
 // # Testing
 //

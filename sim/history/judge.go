@@ -2,6 +2,8 @@ package history
 
 import (
 	"context"
+	"fmt"
+	"runtime/debug"
 
 	"github.com/anishathalye/porcupine"
 )
@@ -18,10 +20,17 @@ const (
 // the same operations have led to, so the comparisons can grow with the square of the steps.
 const comparisonsPerStep = 10
 
-// judge checks parts of a history within a budget.
+// stepsPerPoll is how many steps pass between two looks at the context. So a short check gives its verdict even
+// under an ended one, as a transaction that need not wait commits.
+const stepsPerPoll = 1 << 14
+
+// judge checks parts of a history within a budget, one at a time.
 type judge struct {
 	model porcupine.Model
-	left  int // steps
+	left  int         // steps
+	stop  func() bool // is asked from time to time, on porcupine's goroutine; may be nil
+
+	panicked error // the first panic of the model
 }
 
 // watched is the input of an operation whose refusals are wanted. The model sees only the input.
@@ -45,12 +54,22 @@ func inputOf(op porcupine.Operation) any {
 func (j *judge) fails(ops []porcupine.Operation) bool  { return j.check(ops) == porcupine.Illegal }
 func (j *judge) passes(ops []porcupine.Operation) bool { return j.check(ops) == porcupine.Ok }
 
-// check returns Unknown once the budget is spent, and if the model panics in a state that only this part reaches.
+// check returns Unknown once the budget is spent or stop says so, and if the model panics. It may do so in a state
+// that only this part reaches.
 func (j *judge) check(ops []porcupine.Operation) porcupine.CheckResult {
 	unknown := j.left <= 0
-	survive := func() { unknown = recover() != nil || unknown } // porcupine calls the model on a goroutine of its own
-	model := porcupine.Model{Init: j.model.Init}
-	comparisons := 0
+	survive := func() { // porcupine calls the model on a goroutine of its own
+		if r := recover(); r != nil {
+			unknown = true
+			j.notePanic(r)
+		}
+	}
+	var model porcupine.Model
+	model.Init = func() any {
+		defer survive()
+		return j.model.Init()
+	}
+	steps, comparisons := 0, 0
 	model.Equal = func(a, b any) bool {
 		defer survive()
 		comparisons++
@@ -71,7 +90,8 @@ func (j *judge) check(ops []porcupine.Operation) porcupine.CheckResult {
 	model.StepContext = func(ctx context.Context, state, input, output any) (ok bool, next any) {
 		defer survive()
 		j.left--
-		unknown = unknown || j.left <= 0
+		steps++
+		unknown = unknown || j.left <= 0 || steps%stepsPerPoll == 0 && j.stop != nil && j.stop()
 		if unknown {
 			return false, state
 		}
@@ -84,6 +104,13 @@ func (j *judge) check(ops []porcupine.Operation) porcupine.CheckResult {
 		return porcupine.Ok
 	}
 	return porcupine.Illegal
+}
+
+// notePanic must be called by a deferred function, while the stack is that of the panic.
+func (j *judge) notePanic(value any) {
+	if j.panicked == nil {
+		j.panicked = inconclusive{fmt.Errorf("history: the model has panicked: %v\n%s", value, debug.Stack())}
+	}
 }
 
 func (j *judge) step(ctx context.Context, state, input, output any) (ok bool, next any) {

@@ -12,11 +12,7 @@ import (
 // search returns a part of the history as it stood at the first answer that made it fail. That operation
 // comes last. The result is nil if the budget does not suffice.
 func (j *judge) search(all []porcupine.Operation) []porcupine.Operation {
-	parts := [][]porcupine.Operation{all}
-	if j.model.Partition != nil {
-		parts = j.model.Partition(all)
-	}
-	for _, part := range parts {
+	for _, part := range partition(j.model, all) {
 		failing := j.searchPart(part)
 		if failing != nil {
 			return failing
