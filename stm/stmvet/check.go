@@ -83,6 +83,8 @@ func (c *vet) check() {
 	c.escapes()
 	c.order()
 	c.mutations()
+	c.retries()
+	c.deferredReleases()
 	c.flush()
 }
 

@@ -1,6 +1,6 @@
 // Command stmvet reports what does not belong into a transaction body. A body may run several times and be undone, and
-// only Vars are undone with it: whatever else it does is done again, or is not taken back. Its rule order alone looks at
-// all code: what acts in the order of a map cannot be simulated. It is for code that uses package stm; it knows nothing of
+// only Vars are undone with it: whatever else it does is done again, or is not taken back. Its rules order and defer look at
+// all code. It is for code that uses package stm or registry; it knows nothing of
 // other transactional memories, and does not replace -race or a test.
 //
 //	go mod edit -tool=github.com/synodkit/synod/stm/stmvet
@@ -45,6 +45,11 @@
 //     bool), may be returned: it is ranged over where it was asked for.
 //   - order: a loop over a map that, in a body or out of one, calls with a context or a transaction, starts a task, or appends to what is there after it and
 //     is not sorted further down, itself or by a method or function of the same package. A simulation of it cannot be had again from its seed. Test files may.
+//   - retry: a body that compares the error of stm.Select, or of a primitive under sync, with stm.ErrRetry and then does
+//     something else than return it. The transaction waits anyway, so that code has no effect.
+//   - defer: a literal given to Scope.Go or Fork that defers the release of something taken before: a connection, a file, a
+//     stream, a permit, a lock or the count of a WaitGroup. A cancelled scope does not run the task, so that is lost.
+//     A registry.Handle is fine, and so is what the starting function releases too. Test files may.
 //   - excuse: an excuse without a reason, or with nothing to excuse.
 //
 // # Excuses
@@ -59,7 +64,8 @@
 // values and other packages (but those it has a list of); what is reached through a local alias of a captured pointer, or
 // through a parameter; a variable of the body that an undone alternative of OrElse or Select has changed; stored functions
 // that the body calls later; a value that is changed after it was Set, which stm.Debug finds; an OnCommit function that sends; the order of a map in
-// what slices.Collect makes, in the first match that a loop returns, or in a package that does not import stm. Package stm itself
+// what slices.Collect makes, in the first match that a loop returns, or in a package that does not import stm. Nor does it see a release in a task
+// that is no literal, or through a function value such as cancel. Package stm itself
 // is not looked at. stm is known by the last element of its path and by what it declares, so a fork or a vendored copy is
 // checked like the original.
 package main

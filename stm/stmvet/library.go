@@ -27,6 +27,18 @@ func findSTM(p *types.Package) *library {
 	return nil
 }
 
+// findRegistry returns the library whose package registry p imports, or nil.
+func findRegistry(p *types.Package) *library {
+	for _, imp := range p.Imports() {
+		prefix, ok := strings.CutSuffix("/"+imp.Path(), "/registry")
+		if s := imp.Scope(); ok && s.Lookup("Scope") != nil && s.Lookup("Fork") != nil {
+			prefix = strings.TrimPrefix(prefix+"/", "/")
+			return &library{path: prefix + "stm", prefix: prefix}
+		}
+	}
+	return nil
+}
+
 // key is a package's path in the table.
 func (l *library) key(p *types.Package) string {
 	if p.Path() == l.prefix+thinPath {

@@ -19,12 +19,14 @@ func build(known calls) *analysis.Analyzer {
 		Doc:      "find what does not belong into a transaction body\n\n" + summary(),
 		Requires: []*analysis.Analyzer{inspect.Analyzer},
 		Run: func(pass *analysis.Pass) (any, error) {
-			lib := findSTM(pass.Pkg)
-			if lib == nil {
-				return nil, nil
-			}
 			in := pass.ResultOf[inspect.Analyzer].(*inspector.Inspector)
-			newVet(pass, in.Root(), lib, known).check()
+			if lib := findSTM(pass.Pkg); lib != nil {
+				newVet(pass, in.Root(), lib, known).check()
+			} else if lib := findRegistry(pass.Pkg); lib != nil {
+				c := newVet(pass, in.Root(), lib, known)
+				c.deferredReleases()
+				c.flush()
+			}
 			return nil, nil
 		},
 	}

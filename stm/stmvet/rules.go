@@ -19,6 +19,8 @@ const (
 	ruleMutate  = "mutate"
 	ruleEscape  = "escape"
 	ruleOrder   = "order"
+	ruleRetry   = "retry"
+	ruleDefer   = "defer"
 	ruleExcuse  = "excuse"
 )
 
@@ -37,6 +39,8 @@ func rules() []struct{ name, holds string } {
 		{ruleMutate, "a write through a slice, map or pointer that was read from a Var, an append to such a slice"},
 		{ruleEscape, "a *stm.Tx that is stored, returned, sent, or captured by what outlives the body"},
 		{ruleOrder, "in or out of a body: steps, sends and appends in the order of a map"},
+		{ruleRetry, "code that goes on after the ErrRetry of a primitive"},
+		{ruleDefer, "out of a body: a task that defers the release of what was taken before Go or Fork"},
 		{ruleExcuse, "a //stmvet:ok without a reason, or with nothing to excuse"},
 	}
 }
@@ -69,6 +73,10 @@ func instead(rule string) string {
 		return "call a function of this tx: a part is a func(tx *stm.Tx), and Var.Get(tx) reads"
 	case ruleOrder:
 		return "range over slices.Sorted(maps.Keys(m)), or a simulation is not the same again"
+	case ruleRetry:
+		return "return it, and make what should happen instead the next alternative of stm.Select"
+	case ruleDefer:
+		return "take it inside the task, or give it to the scope with registry.Acquire and release the handle"
 	case ruleWait:
 		return "a body waits with tx.Check; call it outside"
 	}

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"net"
 
 	"kit/stm"
 )
@@ -22,7 +23,9 @@ func Path(ctx context.Context) string                              { return "" }
 
 type Handle struct{}
 
-func Acquire()           {}
+func (*Handle) Value() net.Conn { return nil }
+
+func Acquire(...any)     {}
 func Supervise()         {}
 func (*Scope) Daemon()   {}
 func (*Handle) Move()    {}

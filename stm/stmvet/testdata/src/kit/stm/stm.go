@@ -17,6 +17,8 @@ type Var[T any] struct{ x T }
 
 type Waiter struct{}
 
+var ErrRetry error
+
 var last *Tx
 
 // The engine is not looked at: it locks, keeps transactions and returns them.
