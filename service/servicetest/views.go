@@ -79,20 +79,21 @@ func (c *checker) checkView(ctx context.Context, at int, meanwhile interlude) er
 
 // saveLate opens a view and saves it on another task, since either may wait for the other.
 func (c *checker) saveLate(ctx context.Context, m *instance, meanwhile interlude) (saved []byte, err error) {
-	view, err := m.Applier.OpenSnapshot(ctx)
-	if err != nil {
-		return nil, failed("OpenSnapshot", err)
-	}
 	err = registry.Run(ctx, func(scoped context.Context, s *registry.Scope) error {
+		view, err := registry.Acquire(s, "view", func(context.Context) (service.View, error) { return m.Applier.OpenSnapshot(ctx) },
+			func(_ context.Context, v service.View) error { v.Release(); return nil })
+		if err != nil {
+			return failed("OpenSnapshot", err)
+		}
 		untilDue, markDue := env.WithCancel(scoped)
 		untilSaved, markSaved := env.WithCancel(scoped)
 		s.Go("save", func(ctx context.Context) (err error) {
 			defer markSaved()
-			defer view.Release()
+			defer view.Release(ctx) // it has no error
 			if env.Sleep(untilDue, blockedAfter) == nil {
 				c.t.Logf("the machine seems to wait for an open view, so that is saved after %v", blockedAfter)
 			}
-			saved, err = saveRepeatedly(ctx, view)
+			saved, err = saveRepeatedly(ctx, view.Value())
 			return err
 		})
 		return meanwhile(ctx, m, func() {

@@ -76,8 +76,8 @@ func (c Config) supervise(ctx context.Context, s *registry.Scope, out *output) (
 	if err != nil {
 		return false, errors.Join(err, stdout.Close())
 	}
-	s.Go("output", func(ctx context.Context) error {
-		defer env.AfterFunc(ctx, func() { _ = stdout.Close() })()
+	env.AfterFunc(ctx, func() { _ = stdout.Close() }) // ends the read, and also serves if the task is refused
+	s.Go("output", func(context.Context) error {
 		out.read(stdout)
 		return stdout.Close()
 	})
