@@ -2,6 +2,7 @@ package loadcache
 
 import (
 	"context"
+	"errors"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
@@ -43,7 +44,7 @@ func (l *loader) offer(tx *stm.Tx, j job) bool {
 func (l *loader) serve(ctx context.Context, ready func()) error {
 	l.serving.Store(ctx, true)
 	ready()
-	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+	err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		l.startNext(s)
 		_ = stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry }) // until ctx ends
 		left, _ := stm.Query(ctx, l.close)                           // never waits
@@ -52,6 +53,10 @@ func (l *loader) serve(ctx context.Context, ready func()) error {
 		}
 		return nil
 	})
+	if errors.As(err, new(*registry.PanicError)) || errors.Is(err, registry.ErrGoexit) {
+		return err
+	}
+	return nil // the rest only reports the end of ctx, which would turn the owner's nil into an error
 }
 
 // startNext starts a task that waits for a job. A job leaves the queue only when it has a task,

@@ -209,6 +209,17 @@ func TestPanicOfALoadFailsTheScope(t *testing.T) {
 	require.ErrorContains(t, err, "bad row")
 }
 
+func TestCacheAddsNoErrorToACancelledScope(t *testing.T) {
+	simtest.Check(t, func(ctx context.Context) error {
+		ctx, cancel := env.WithCancel(ctx)
+		return inScope(ctx, Config[int]{}, func(ctx context.Context, c *Cache[int, int]) error {
+			cancel()
+			_, _ = c.Get(ctx, 0, loadFor(time.Hour, 1))
+			return nil
+		})
+	}, simtest.Runs(20))
+}
+
 func TestCallersTakeOverWhenTheScopeEnds(t *testing.T) {
 	program := func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, callers *registry.Scope) error {

@@ -5,6 +5,7 @@ import (
 	"go/token"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,25 +17,29 @@ import (
 // TestImports shows that what is here could have been written by anybody: of the module it imports the public packages
 // below it alone. The exception is the seam, through which functions that start tasks learn of a scope's refusal.
 // Package internal/failure gives no such access: it needs only the standard library, and joins errors as a scope does.
+// Package internal/loadcache is the body of package cache, and is held to the same rule.
 func TestImports(t *testing.T) {
 	const module = "github.com/synodkit/synod/"
 	public := []string{module + "stm", module + "env", module + "sync/prop", module + "stm/persist", module + "internal/seam", module + "internal/failure"}
+	further := map[string][]string{ // these own their tasks
+		"sync/pipeline":      {"registry", "sync/queue"},
+		"sync/dataflow":      {"registry"},
+		"sync/cache":         {"registry", "internal/loadcache"},
+		"internal/loadcache": {"registry", "sync/queue"},
+	}
 	seen := 0
-	require.NoError(t, fs.WalkDir(os.DirFS("../.."), ".", func(path string, d fs.DirEntry, err error) error {
+	check := func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "proptest") {
 			return err
 		}
 		seen++
-		f, err := parser.ParseFile(token.NewFileSet(), "../../"+path, nil, parser.ImportsOnly)
+		f, err := parser.ParseFile(token.NewFileSet(), "../../../"+path, nil, parser.ImportsOnly)
 		if err != nil {
 			return err
 		}
 		for _, i := range f.Imports {
 			imported, _ := strconv.Unquote(i.Path.Value)
-			if (strings.HasPrefix(path, "pipeline/") || strings.HasPrefix(path, "dataflow/")) && imported == module+"registry" { // they own their tasks
-				continue
-			}
-			if path == "cache/serve.go" && (imported == module+"registry" || imported == module+"sync/queue") {
+			if slices.Contains(further[filepath.ToSlash(filepath.Dir(path))], strings.TrimPrefix(imported, module)) {
 				continue
 			}
 			first, _, _ := strings.Cut(imported, "/")
@@ -43,6 +48,8 @@ func TestImports(t *testing.T) {
 			}
 		}
 		return nil
-	}))
+	}
+	require.NoError(t, fs.WalkDir(os.DirFS("../../.."), "sync", check))
+	require.NoError(t, fs.WalkDir(os.DirFS("../../.."), "internal/loadcache", check))
 	require.Greater(t, seen, 20)
 }
