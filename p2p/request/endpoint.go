@@ -27,9 +27,9 @@ type Endpoint[Q, A any] struct {
 //
 // reply runs on many tasks at once, and for every connected peer, so it must check from. Its context
 // ends after three quarters of Kind.Within, which leaves the answer time to travel. It ends earlier if
-// the caller has left and another call needs its place. An error of reply fails only that call. The
-// peer gets [ErrReplyFailed] without the error's text, so a refusal belongs in the answer. A panic ends
-// mesh.Run, or s if the caller is this node.
+// the caller has left and another call needs its place, or if the peer has opened a new stream. An error
+// of reply fails only that call. The peer gets [ErrReplyFailed] without the error's text, so a refusal
+// belongs in the answer. A panic ends mesh.Run, or s if the caller is this node.
 func NewEndpoint[Q, A any](ctx context.Context, s *registry.Scope, network p2p.Network, kind Kind[Q, A],
 	reply func(ctx context.Context, from p2p.PeerID, q Q) (A, error)) (*Endpoint[Q, A], error) {
 	if network == nil {
@@ -61,7 +61,7 @@ func NewEndpoint[Q, A any](ctx context.Context, s *registry.Scope, network p2p.N
 func (e *Endpoint[Q, A]) Session() mesh.Session {
 	session := mesh.Session{Protocol: &table.Protocol{Name: e.kind.Name + "/calls", Version: e.kind.Version}, Start: e.calls.Start}
 	if e.answers {
-		session.Serve, session.ServeMax = e.calls.Serve, 1 // the limits of a stream are then those of a peer
+		session.Serve, session.ServeMax = e.calls.Serve, numbered.ServeMax
 	}
 	return session
 }

@@ -94,6 +94,20 @@ func TestReplyOutlastsItsConnection(t *testing.T) {
 	})
 }
 
+func TestStuckReplyDoesNotLockItsPeerOut(t *testing.T) {
+	runErrands(t, distant, errandKind(0, within), func(ctx context.Context, n *errands) {
+		client := n.pair(ctx)
+		for range 3 { // the client drops the silent server, and dials again
+			_, err := timed(ctx, client, errand{Delay: time.Hour, Stuck: true})
+			require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+			require.NoError(t, env.Sleep(ctx, 5*within))
+			_, err = timed(ctx, client, errand{})
+			require.NoError(t, err)
+		}
+		require.Equal(t, 3, n.running)
+	})
+}
+
 func TestStuckReplyFailsAloneAndShrinksNoWindow(t *testing.T) {
 	runErrands(t, distant, errandKind(0, within), func(ctx context.Context, n *errands) {
 		client := n.pair(ctx)

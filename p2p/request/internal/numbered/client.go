@@ -107,6 +107,9 @@ func (c *client) close(tx *stm.Tx, k *call) {
 		p.freeing = p.freeing.minus(k.load)
 		c.out.remove(tx, s.number, s.cancel)
 	}
+	if s.answer != nil { // the other calls of its round keep this one reachable
+		k.state.Set(tx, callState{})
+	}
 	c.places.Set(tx, p)
 }
 

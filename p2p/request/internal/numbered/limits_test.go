@@ -9,6 +9,8 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/sim/simnet"
+	"github.com/synodkit/synod/stm"
 )
 
 // unfinished is the first frame of a question with the largest size.
@@ -59,5 +61,35 @@ func TestAnswerBeforeTheEndOfItsQuestionIsReported(t *testing.T) {
 		})
 		require.ErrorContains(t, p.endpoint.Call(ctx, "peer", make([]byte, testKind.QuestionBytes)).Err, "before the end of its question")
 		require.Len(t, p.reported, 1)
+	})
+}
+
+func TestNextStreamOfAPeerEndsItsEarlierOne(t *testing.T) {
+	onPipe(t, (*Endpoint).Serve, func(ctx context.Context, p *pipe) {
+		p.send(unfinished(1), frame{tag: tagQuestion, number: 2})
+		require.NoError(t, env.Sleep(ctx, time.Microsecond)) // the reply is running
+		_, next := simnet.NewLink(ctx, simnet.Config{}).Pipe()
+		p.scope.Go("next", func(ctx context.Context) error {
+			_ = p.endpoint.Serve(ctx, p2p.Conn{Peer: "peer", Stream: next}) // until the test ends
+			return nil
+		})
+		require.NoError(t, env.Sleep(ctx, time.Microsecond))
+		require.Zero(t, p.reserved(ctx))
+		gone, _ := stm.Query(ctx, p.stream.Gone)
+		require.Error(t, gone)
+	})
+}
+
+func TestEndedStreamHoldsOnlyTheBytesOfItsRunningReplies(t *testing.T) {
+	onPipe(t, (*Endpoint).Serve, func(ctx context.Context, p *pipe) {
+		p.send(unfinished(1), frame{tag: tagQuestion, number: 2})
+		require.NoError(t, env.Sleep(ctx, time.Microsecond))
+		p.stream.Reset(p2p.CodeShutdown)
+		require.NoError(t, env.Sleep(ctx, time.Microsecond))
+		require.Equal(t, testKind.AnswerBytes+taskBytes, p.reserved(ctx))
+		require.NoError(t, env.Sleep(ctx, time.Millisecond))
+		require.Zero(t, p.reserved(ctx))
+		peers, _ := stm.Query(ctx, p.endpoint.serving.Len)
+		require.Zero(t, peers)
 	})
 }

@@ -156,6 +156,7 @@ func (r *round) giveUp(ctx context.Context, err error) {
 	}
 }
 
+// leave abandons the unfinished calls. They keep the round reachable, so it lets go of its answers.
 func (r *round) leave(ctx context.Context) {
 	for i := range r.calls {
 		update(ctx, func(tx *stm.Tx) {
@@ -164,4 +165,6 @@ func (r *round) leave(ctx context.Context) {
 			}
 		})
 	}
+	r.outcomes.Store(ctx, nil)
+	r.seen, r.fetched = nil, nil
 }
