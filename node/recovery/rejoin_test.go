@@ -114,7 +114,7 @@ func TestAllMembersRestartFromOneCheckpoint(t *testing.T) {
 			cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Stopped: env.Now(c.Ctx), Unsafe: true}
 			require.NoError(c, c.Rejoin(i, backup, cfg))
 			if protocol, _ := node.StoredConsensus(m.Store, c.Genesis); protocol == "tendermint" {
-				decided, err := tendermint.ForgetUndecided(c.Ctx, m.Store)
+				decided, err := host.ForgetUndecided(c.Ctx, tendermint.Protocol(), m.Store)
 				ends, _, endsErr := disk.Chain{Store: m.Store, Genesis: c.Genesis.Hash()}.Ends()
 				require.NoError(c, errors.Join(err, endsErr))
 				require.EqualValues(c, decided, ends.Tip.BlockNo)
