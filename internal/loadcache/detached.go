@@ -10,8 +10,7 @@ import (
 
 // detached is a load on a task of the loader, which can outlive the caller that leads its flight.
 type detached[V any] struct {
-	ctx    context.Context // has the caller's values; ends at the latest with the load
-	cancel context.CancelCauseFunc
+	cancel context.CancelCauseFunc // is called at the latest when the load ends
 
 	flight  stm.Var[*flight[V]] // that its result is for
 	awaited stm.Var[bool]       // the load has not ended, and its caller has not left
@@ -20,11 +19,11 @@ type detached[V any] struct {
 // delegate has the loader run the load of a flight that the caller leads, and returns the caller's
 // result. That is nil if the loader is full or has stopped, and then the caller still leads.
 func (c *Cache[K, V]) delegate(ctx context.Context, key K, f *flight[V], load func(context.Context) (V, error)) *result[V] {
-	d := new(detached[V])
-	d.ctx, d.cancel = env.WithCancelCause(env.WithoutCancel(ctx))
+	loading, cancel := env.WithCancelCause(env.WithoutCancel(ctx))
+	d := &detached[V]{cancel: cancel}
 	d.flight.Init(f)
 	d.awaited.Init(true)
-	run := func(task context.Context) { c.run(task, key, d, load) }
+	run := func(task context.Context) { c.run(task, loading, key, d, load) }
 	if taken, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return c.loader.offer(tx, run) }); !taken { // never waits
 		d.cancel(nil)
 		return nil
@@ -37,7 +36,7 @@ func (c *Cache[K, V]) delegate(ctx context.Context, key K, f *flight[V], load fu
 	if err != nil {
 		r = &result[V]{err: err}
 		if kept, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return c.abandon(tx, key, f, d) }); kept { // never waits
-			c.limit(d)
+			c.limit(loading, d)
 			return r
 		}
 	}
@@ -58,16 +57,16 @@ func (c *Cache[K, V]) abandon(tx *stm.Tx, key K, f *flight[V], d *detached[V]) (
 }
 
 // limit cancels an abandoned load after Config.LoadTimeout.
-func (c *Cache[K, V]) limit(d *detached[V]) {
-	timeout, release := env.WithTimeout(d.ctx, c.cfg.LoadTimeout)
+func (c *Cache[K, V]) limit(loading context.Context, d *detached[V]) {
+	timeout, release := env.WithTimeout(loading, c.cfg.LoadTimeout)
 	env.AfterFunc(timeout, func() {
 		d.cancel(context.Cause(timeout))
 		release()
 	})
 }
 
-// run is the job of a detached load.
-func (c *Cache[K, V]) run(task context.Context, key K, d *detached[V], load func(context.Context) (V, error)) {
+// run is the job of a detached load. loading has its caller's values, and ends with d.cancel.
+func (c *Cache[K, V]) run(task, loading context.Context, key K, d *detached[V], load func(context.Context) (V, error)) {
 	var r *result[V] // stays nil after a cancellation or a panic
 	weight := 0
 	defer func() {
@@ -75,7 +74,7 @@ func (c *Cache[K, V]) run(task context.Context, key K, d *detached[V], load func
 		loser.stop()
 		d.stop()
 	}()
-	ctx, cancel := seam.Merge(task, d.ctx)
+	ctx, cancel := seam.Merge(task, loading)
 	defer cancel()
 	if ctx.Err() != nil {
 		return

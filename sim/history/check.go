@@ -13,15 +13,15 @@ import (
 )
 
 // ErrTooHard is wrapped by the error of a [History.Check] that has given up. The history may be right or wrong.
-var ErrTooHard error = inconclusive{errors.New("history: too hard to judge")}
+var ErrTooHard = errors.New("history: too hard to judge")
 
-// inconclusive is an error that says nothing about the service.
+// inconclusive marks an error that says nothing about the service.
 type inconclusive struct{ error }
 
 // Inconclusive keeps simtest.Finds from taking the error for the injected bug, and simtest.Check from shrinking its run.
 func (inconclusive) Inconclusive() {}
 
-// Unwrap returns the error itself.
+// Unwrap returns the marked error.
 func (e inconclusive) Unwrap() error { return e.error }
 
 // The budgets of a check, in steps of the model for each partition. A limit in real time would not replay.
@@ -95,8 +95,8 @@ func checkPart(ctx context.Context, model porcupine.Model, ops []porcupine.Opera
 			open++
 		}
 	}
-	return fmt.Errorf("%w within %d steps of the model: %d of %d operations have no answer, and each can double the steps",
-		ErrTooHard, steps, open, len(ops))
+	return inconclusive{fmt.Errorf("%w within %d steps of the model: %d of %d operations have no answer, and each can double the steps",
+		ErrTooHard, steps, open, len(ops))}
 }
 
 // poller returns a function that reports whether ctx has ended, and that tells a simulation that its step is not stuck.

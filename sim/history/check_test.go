@@ -178,20 +178,22 @@ func TestLongCheckIsNotTakenForStuck(t *testing.T) {
 		r := sim.Run(1, func(ctx context.Context) error {
 			h := New()
 			h.addStaleRead(ctx, 0, 30)
-			return h.check(ctx, register(func() { time.Sleep(time.Millisecond) }), 0)
+			return h.check(ctx, register(func() { <-time.NewTimer(time.Millisecond).C }), 0)
 		})
 		require.ErrorIs(t, r.Err, ErrTooHard)
 	})
 }
 
 func TestRunWithoutAVerdictFailsAtOnce(t *testing.T) {
-	runs := 0
+	h, runs := New(), 0
+	h.addStaleRead(t.Context(), 0, 30)
+	tooHard := h.check(t.Context(), register(func() {}), 0)
 	defer func() {
 		require.Contains(t, fmt.Sprint(recover()), "has no verdict: history: too hard to judge")
 		require.Equal(t, 1, runs)
 	}()
 	simtest.Check(fatal{t}, func(context.Context) error {
 		runs++
-		return ErrTooHard
+		return tooHard
 	})
 }

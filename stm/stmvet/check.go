@@ -83,8 +83,8 @@ func (c *vet) check() {
 	c.escapes()
 	c.order()
 	c.mutations()
-	c.retries()
-	c.deferredReleases()
+	retryRule{c}.run()
+	deferRule{c}.run()
 	c.flush()
 }
 

@@ -11,9 +11,12 @@ import (
 	"golang.org/x/tools/go/types/typeutil"
 )
 
-// deferredReleases reports tasks that alone release what their starter has taken. A cancelled scope does not run
+// deferRule is the rule defer.
+type deferRule struct{ *vet }
+
+// run reports tasks that alone release what their starter has taken. A cancelled scope does not run
 // them. Tests may: what they lose then, they lose at their end.
-func (c *vet) deferredReleases() {
+func (c deferRule) run() {
 	for cur := range c.files.Preorder((*ast.DeferStmt)(nil)) {
 		task, ok := enclosingFunc(cur)
 		if !ok || !c.isTask(task) || strings.HasSuffix(c.position(cur.Node().Pos()).Filename, "_test.go") {
@@ -47,13 +50,13 @@ func outermostFunc(f inspector.Cursor) inspector.Cursor {
 }
 
 // isTask reports whether f is a literal that is given to Scope.Go or Fork.
-func (c *vet) isTask(f inspector.Cursor) bool {
+func (c deferRule) isTask(f inspector.Cursor) bool {
 	name := c.registryFunc(f.Parent().Node())
 	return name == "Go" || name == "Fork"
 }
 
 // registryFunc returns the name of the function or method of package registry that n calls, or "".
-func (c *vet) registryFunc(n ast.Node) string {
+func (c deferRule) registryFunc(n ast.Node) string {
 	if call, ok := n.(*ast.CallExpr); ok {
 		if f, ok := typeutil.Callee(c.info, call).(*types.Func); ok && f.Pkg() != nil && c.lib.key(f.Pkg()) == "~/registry" {
 			return f.Name()
@@ -69,7 +72,7 @@ const (
 )
 
 // operand returns what a method call, a send or a receive acts on, and the method's name or a verb.
-func (c *vet) operand(n ast.Node) (thing ast.Expr, verb string) {
+func (c deferRule) operand(n ast.Node) (thing ast.Expr, verb string) {
 	switch n := n.(type) {
 	case *ast.SelectorExpr:
 		if s := c.info.Selections[n]; s != nil && s.Kind() == types.MethodVal {
@@ -94,7 +97,7 @@ func takes(verb string) bool {
 }
 
 // takenBefore reports whether the task's starter has taken the thing that the statement deferred releases with verb.
-func (c *vet) takenBefore(task inspector.Cursor, deferred ast.Node, thing ast.Expr, verb string) bool {
+func (c deferRule) takenBefore(task inspector.Cursor, deferred ast.Node, thing ast.Expr, verb string) bool {
 	starter, ok := enclosingFunc(task)
 	root, t := c.owner(thing), c.info.TypeOf(thing)
 	if !ok || !c.outside(task.Node(), root) || is(t, c.lib.prefix+"registry", "Handle") {
@@ -111,7 +114,7 @@ func (c *vet) takenBefore(task inspector.Cursor, deferred ast.Node, thing ast.Ex
 }
 
 // isLocal reports whether v is a parameter or a variable of f. The receiver is none: its fields have an owner.
-func (c *vet) isLocal(f inspector.Cursor, v types.Object) bool {
+func (c deferRule) isLocal(f inspector.Cursor, v types.Object) bool {
 	if decl, ok := f.Node().(*ast.FuncDecl); ok && decl.Recv != nil && !c.outside(decl.Recv, v) {
 		return false
 	}
@@ -119,7 +122,7 @@ func (c *vet) isLocal(f inspector.Cursor, v types.Object) bool {
 }
 
 // hasVerb reports whether code has a wanted verb on thing, at a place that where accepts.
-func (c *vet) hasVerb(code inspector.Cursor, thing ast.Expr, wanted func(verb string) bool, where func(ast.Node) bool) bool {
+func (c deferRule) hasVerb(code inspector.Cursor, thing ast.Expr, wanted func(verb string) bool, where func(ast.Node) bool) bool {
 	for n := range ast.Preorder(code.Node()) {
 		if other, verb := c.operand(n); wanted(verb) && c.sameThing(other, thing) && where(n) {
 			return true
@@ -130,7 +133,7 @@ func (c *vet) hasVerb(code inspector.Cursor, thing ast.Expr, wanted func(verb st
 
 // releasedElsewhere reports whether thing is released even if the task does not run: by a scope, by a deferred call or
 // a callback, or below the start of the task. A plain release above it belongs to a path that starts no task.
-func (c *vet) releasedElsewhere(task inspector.Cursor, thing ast.Expr) bool {
+func (c deferRule) releasedElsewhere(task inspector.Cursor, thing ast.Expr) bool {
 	starter, _ := enclosingFunc(task)
 	for cur := range outermostFunc(starter).Preorder() {
 		n := cur.Node()
@@ -156,7 +159,7 @@ func (c *vet) releasedElsewhere(task inspector.Cursor, thing ast.Expr) bool {
 }
 
 // givesToScope reports whether n passes thing to Acquire, or gets it from a Handle.
-func (c *vet) givesToScope(n ast.Node, thing ast.Expr) bool {
+func (c deferRule) givesToScope(n ast.Node, thing ast.Expr) bool {
 	root := c.owner(thing)
 	if assign, ok := n.(*ast.AssignStmt); ok {
 		return c.registryFunc(assign.Rhs[0]) == "Value" && c.owner(assign.Lhs[0]) == root
@@ -171,7 +174,7 @@ func isDeferred(cur inspector.Cursor) bool {
 	return ok
 }
 
-func (c *vet) sameThing(a, b ast.Expr) bool {
+func (c deferRule) sameThing(a, b ast.Expr) bool {
 	return c.owner(a) == c.owner(b) && types.ExprString(a) == types.ExprString(b)
 }
 

@@ -24,7 +24,7 @@ func build(known calls) *analysis.Analyzer {
 				newVet(pass, in.Root(), lib, known).check()
 			} else if lib := findRegistry(pass.Pkg); lib != nil {
 				c := newVet(pass, in.Root(), lib, known)
-				c.deferredReleases()
+				deferRule{c}.run()
 				c.flush()
 			}
 			return nil, nil

@@ -12,8 +12,11 @@ import (
 	"golang.org/x/tools/go/types/typeutil"
 )
 
-// retries reports bodies that go on after the ErrRetry of a primitive. By then the transaction can only wait.
-func (c *vet) retries() {
+// retryRule is the rule retry.
+type retryRule struct{ *vet }
+
+// run reports bodies that go on after the ErrRetry of a primitive. By then the transaction can only wait.
+func (c retryRule) run() {
 	for cur := range c.files.Preorder((*ast.SelectorExpr)(nil)) {
 		if !c.isErrRetry(cur.Node()) {
 			continue
@@ -31,7 +34,7 @@ func (c *vet) retries() {
 	}
 }
 
-func (c *vet) isErrRetry(n ast.Node) bool {
+func (c retryRule) isErrRetry(n ast.Node) bool {
 	sel, ok := n.(*ast.SelectorExpr)
 	if !ok {
 		return false
@@ -42,7 +45,7 @@ func (c *vet) isErrRetry(n ast.Node) bool {
 
 // retryTest returns the test that a mention of ErrRetry belongs to, the error that it examines, and whether it holds
 // for ErrRetry. The error is nil if the mention is no test.
-func (c *vet) retryTest(mention inspector.Cursor) (test inspector.Cursor, err ast.Expr, holds bool) {
+func (c retryRule) retryTest(mention inspector.Cursor) (test inspector.Cursor, err ast.Expr, holds bool) {
 	test = mention.Parent()
 	switch n := test.Node().(type) {
 	case *ast.BinaryExpr: // == or !=
@@ -64,7 +67,7 @@ func (c *vet) retryTest(mention inspector.Cursor) (test inspector.Cursor, err as
 
 // primitiveOf returns the call of a primitive that has made err, or nil. Of a variable, the last assignment
 // above the test counts.
-func (c *vet) primitiveOf(test inspector.Cursor, err ast.Expr) *ast.CallExpr {
+func (c retryRule) primitiveOf(test inspector.Cursor, err ast.Expr) *ast.CallExpr {
 	source := ast.Unparen(err)
 	if id, ok := source.(*ast.Ident); ok {
 		obj := c.info.Uses[id]
@@ -93,10 +96,10 @@ func (c *vet) primitiveOf(test inspector.Cursor, err ast.Expr) *ast.CallExpr {
 	return nil
 }
 
-func (c *vet) isTxValue(e ast.Expr) bool { return c.lib.isTx(c.info.TypeOf(e)) }
+func (c retryRule) isTxValue(e ast.Expr) bool { return c.lib.isTx(c.info.TypeOf(e)) }
 
 // handles reports whether the code that a test leads to for ErrRetry does anything but pass that on.
-func (c *vet) handles(test inspector.Cursor, holds bool, err types.Object) bool {
+func (c retryRule) handles(test inspector.Cursor, holds bool, err types.Object) bool {
 	for {
 		parent := test.Parent()
 		switch n := parent.Node().(type) {
@@ -135,7 +138,7 @@ func after(stmt inspector.Cursor) (rest []ast.Stmt) {
 }
 
 // goesOn reports whether statements use the transaction, return or leave a loop before one of them may pass the retry on.
-func (c *vet) goesOn(stmts []ast.Stmt, err types.Object) bool {
+func (c retryRule) goesOn(stmts []ast.Stmt, err types.Object) bool {
 	for _, stmt := range stmts {
 		passes, acts := false, false
 		ast.Inspect(stmt, func(n ast.Node) bool {
@@ -158,7 +161,7 @@ func (c *vet) goesOn(stmts []ast.Stmt, err types.Object) bool {
 	return false
 }
 
-func (c *vet) mentionsRetry(code ast.Node, err types.Object) bool {
+func (c retryRule) mentionsRetry(code ast.Node, err types.Object) bool {
 	for n := range ast.Preorder(code) {
 		if id, ok := n.(*ast.Ident); ok && err != nil && c.info.Uses[id] == err || c.isErrRetry(n) {
 			return true

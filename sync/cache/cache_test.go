@@ -10,10 +10,13 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/cache"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 // Package internal/loadcache has the tests of the details.
 func TestLoadFillsTheCacheAfterItsCallerHasLeft(t *testing.T) {
