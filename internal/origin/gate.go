@@ -3,7 +3,6 @@ package origin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -43,12 +42,6 @@ func protocol() request.Kind[question, answer] {
 
 // Protocol returns the session of [Gate.Check] and [Gate.Serve].
 func Protocol() *table.Protocol { return protocol().Protocol() }
-
-// MayBeUnspoken reports whether a session may have failed because the peer's release lacks it. A transport
-// without negotiation shows only a reset.
-func MayBeUnspoken(err error) bool {
-	return errors.Is(err, p2p.ErrProtocol) || errors.As(err, new(*p2p.ResetError))
-}
 
 // Gate compares a node's history with those of its peers. Its exported fields have no defaults.
 type Gate struct {

@@ -91,7 +91,7 @@ func (o *origins) watch(ctx context.Context, peer p2p.PeerID) error {
 			err = o.Check(ctx, o.links.conn(peer, stream))
 		}
 		switch {
-		case err == nil, origin.MayBeUnspoken(err): // the next check corrects a wrong guess
+		case err == nil:
 			o.setRelated(ctx, peer, true)
 		case errors.Is(err, handshake.ErrRefused):
 			o.setRelated(ctx, peer, false)

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -50,6 +51,36 @@ func TestLateNodeStaysApartUntilItGoesBackToo(t *testing.T) {
 	shown, err := stm.Query(ctx, follower.monitor.figures)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, shown.Era)
+}
+
+// failingNetwork opens no stream.
+type failingNetwork struct {
+	host.Network
+	fail func() error
+}
+
+func (n failingNetwork) Open(context.Context, p2p.PeerID, string) (p2p.Stream, error) {
+	return nil, n.fail()
+}
+
+// A peer of the lost history resets its streams too, as when it stops or has too many.
+func TestRestoredNodeAdmitsNoPeerThatShowsNoOrigin(t *testing.T) {
+	for _, failure := range []error{&p2p.ResetError{Code: p2p.CodeShutdown, Remote: true}, p2p.ErrProtocol} {
+		ctx, cancel := context.WithCancel(t.Context())
+		o := &origins{restored: true}
+		var admitted []bool // before each check
+		o.config = &Config{Network: failingNetwork{fail: func() error {
+			now, err := stm.Query(ctx, func(tx *stm.Tx) bool { return o.admits(tx, "peer") })
+			require.NoError(t, err)
+			if admitted = append(admitted, now); len(admitted) == 2 {
+				cancel()
+			}
+			return failure
+		}}}
+		require.ErrorIs(t, o.watch(ctx, "peer"), context.Canceled)
+		cancel()
+		require.Equal(t, []bool{false, false}, admitted, "after %v", failure)
+	}
 }
 
 // Such a node refuses the chain's first blocks, which are of an earlier era.
