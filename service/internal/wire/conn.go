@@ -15,11 +15,10 @@ const smallBytes = 16 << 10
 // conn is one end of a stream. No context ends it: its owner resets raw for that.
 type conn struct {
 	*p2p.Session
-	raw      p2p.Stream
-	role     table.Agency
-	admit    func(bytes int) error // may be nil; called before the body of a large message is read
-	extended bool                  // see the constant; only on the side of a Pool
-	grown    bool                  // the session has carried a large message
+	raw   p2p.Stream
+	role  table.Agency
+	admit func(bytes int) error // may be nil; called before the body of a large message is read
+	grown bool                  // the session has carried a large message
 }
 
 func newConn(ctx context.Context, role table.Agency, peer p2p.PeerID, raw p2p.Stream, admit func(bytes int) error) *conn {

@@ -31,7 +31,8 @@ const (
 	Watch              // several Watched, answered after a barrier once some do not wait, with a byte for the position of each
 )
 
-// extended is the Index of the answer to a Hello if the server reads Request.Budget and Request.Relays.
+// extended is the Index of the answer to a Hello. Without it, a caller of v0.8.0 leaves out Request.Budget
+// and Request.Relays.
 const extended = 1
 
 // Overloaded is the bit in Response.Causes of a refusal for the Budget. The stream stays open. Index and
@@ -58,7 +59,7 @@ type Request struct {
 	Voters uint64 // a digest of those that the caller knows
 	Nonce  []byte // of the item that orders it; none for a fast read
 
-	// These are sent only if one is set, and a Pool clears them for a server of an earlier release.
+	// These are sent only if one is set.
 	Budget time.Duration // until the first caller of a Propose gives up; 0 if it must not be refused
 	Relays uint8         // how often a Forwarded request may be forwarded again
 

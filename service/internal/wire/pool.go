@@ -110,10 +110,6 @@ func (p *Pool) exchange(ctx context.Context, s *stream, request Request) (_ Resp
 		if response.Error != "" {
 			return response, false, nil
 		}
-		s.extended = response.Index >= extended
-	}
-	if !s.extended {
-		request.Budget, request.Relays = 0, 0
 	}
 	response, err := s.ask(request)
 	if err != nil {
