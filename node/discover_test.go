@@ -175,7 +175,7 @@ func TestHastyVisitors(t *testing.T) {
 	simtest.Check(t, func(ctx context.Context) error {
 		w := newWorld(ctx, 1)
 		w.Net = simnet.New(simnet.Config{})
-		proposal := p2ptest.FrameOf(&handshake.MsgPropose{Network: w.Genesis.Network, Genesis: w.Genesis.Hash(), Versions: []uint16{4}})
+		proposal := p2ptest.FrameOf(&handshake.MsgPropose{Network: w.Genesis.Network, Genesis: w.Genesis.Hash(), Versions: []uint16{node.VersionMax}})
 		return scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 			nodes, err := w.meshOf(ctx, s, 1, nothing)
 			for i := 0; i < visitors && err == nil; i++ {
