@@ -28,7 +28,7 @@
 //
 // With a crash-tolerant log, the leader proposes blocks as commands. The members are the genesis
 // keys, whatever the ledger's stake. Full nodes fetch committed blocks, each signed by a member.
-// Raft runs as raft.FixedProtocol, with the store and the sessions of order.Raft.
+// Raft runs as raft.FixedProtocol.
 //
 // A block's time is the start of its slot, and slots rise. The slot length is thus the resolution
 // of block time: with 1 ms slots, blocks follow as fast as consensus allows. Validators use the
