@@ -58,7 +58,7 @@ func releasedProgram(b *testing.B) string {
 	run(b, root, "git", "archive", "-o", filepath.Join(dir, "source.tar"), release)
 	run(b, dir, "tar", "-xf", "source.tar")
 
-	// As in .ci/compat: with today's versions of these, both programs share the compiled pebble and libp2p.
+	// With today's versions of these, both programs share the compiled pebble and libp2p.
 	shared := run(b, root, "go", "list", "-m", "-f", "-require={{.Path}}@{{.Version}}",
 		"google.golang.org/genproto", "github.com/rogpeppe/go-internal", "golang.org/x/exp", "golang.org/x/tools",
 		"github.com/pion/dtls/v3", "github.com/pion/stun/v3", "github.com/pion/transport/v4")

@@ -1,7 +1,8 @@
 // Command examples turns the Examples of a released module into one program for today's module.
 //
-//	examples MODULE RELEASED CURRENT OUT
+//	examples MODULE RELEASED CURRENT OUT ONLY
 //
+// It takes only the package in the directory ONLY, or all if that is empty.
 // It writes OUT/overlay.json, with which the go command finds that program in CURRENT/released. One
 // program links far sooner than a test binary for each package. An Example that uses private names
 // is no program that a user could have written; it is left out and listed.
@@ -39,13 +40,18 @@ type program struct {
 }
 
 func main() {
-	if len(os.Args) != 5 {
-		log.Fatal("usage: examples MODULE RELEASED CURRENT OUT")
+	if len(os.Args) != 6 {
+		log.Fatal("usage: examples MODULE RELEASED CURRENT OUT ONLY")
 	}
 	p := &program{module: os.Args[1], released: os.Args[2], current: os.Args[3], out: os.Args[4], overlay: map[string]string{}}
-	check(fs.WalkDir(os.DirFS(p.released), ".", p.visit))
-	if len(p.calls) == 0 {
-		log.Fatalf("found no Examples in %s", p.released)
+	only := os.Args[5]
+	if only == "" {
+		check(fs.WalkDir(os.DirFS(p.released), ".", p.visit))
+	} else {
+		p.addPackage(only)
+	}
+	if len(p.imports) == 0 {
+		log.Fatalf("found no Examples in %s", filepath.Join(p.released, only))
 	}
 	p.addFile("released/main.go", fmt.Sprintf(programFormat, strings.Join(p.imports, ""), strings.Join(p.calls, "")))
 	overlay, err := json.Marshal(map[string]any{"Replace": p.overlay})
@@ -68,10 +74,14 @@ func (p *program) visit(dir string, entry fs.DirEntry, err error) error {
 	if entry.Name() == "internal" || entry.Name() == "testdata" || dir != "." && noModule == nil {
 		return fs.SkipDir
 	}
+	p.addPackage(dir)
+	return nil
+}
+
+func (p *program) addPackage(dir string) {
 	for _, s := range loadSources(filepath.Join(p.released, dir), path.Join(p.module, dir)) {
 		p.addExamples(dir, s)
 	}
-	return nil
 }
 
 // addExamples puts a package's Examples into a new package below it, with the same name because

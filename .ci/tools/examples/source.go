@@ -119,9 +119,6 @@ func (s *source) collect(function string, kept declarations) (private string) {
 	return private
 }
 
-// moved gives today's path of a test helper that released Examples import.
-var moved = strings.NewReplacer("/synod/internal/nodetest", "/synod/internal/harness/nodetest")
-
 // print returns a file's kept declarations with their imports and original positions, or "".
 func (s *source) print(file *ast.File, kept declarations) string {
 	text, err := os.ReadFile(s.fset.Position(file.Pos()).Filename)
@@ -136,7 +133,7 @@ func (s *source) print(file *ast.File, kept declarations) string {
 		fmt.Fprintf(&body, "//line %s:%d\n%s\n", filepath.Base(from.Filename), from.Line, text[from.Offset:to.Offset])
 		for _, o := range s.usedBy(d) {
 			if name, ok := o.(*types.PkgName); ok {
-				imports[fmt.Sprintf("import %s %q\n", name.Name(), moved.Replace(name.Imported().Path()))] = true
+				imports[fmt.Sprintf("import %s %q\n", name.Name(), name.Imported().Path())] = true
 			} else if o.Parent() == s.pkg.Scope() && s.testDeclaration(o) == nil {
 				imports[fmt.Sprintf("import . %q\n", s.pkg.Path())] = true
 			}

@@ -28,7 +28,7 @@ func TestQuorumGuideShowsTheReportOfItsBug(t *testing.T) {
 	replay := find("```sh\nSIM_REPLAY='(.+?)' go test -run '(.+?)' (\\S+)\n")
 
 	m.run("mod", "init", outside)
-	m.run("work", "init", m.clone, m.dir)
+	m.joinWorkspace()
 	m.copyExample("abd", filepath.Join(m.dir, "abd"))
 	require.NoError(t, os.Remove(filepath.Join(m.dir, "abd/example_test.go"))) // the guide adds it later
 	require.NoError(t, os.Remove(filepath.Join(m.dir, "abd/abd_test.go")))     // the guide does not copy it

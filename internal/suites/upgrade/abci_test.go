@@ -20,7 +20,7 @@ import (
 const abci = "synod-abci"
 
 func TestABCICommands(t *testing.T) {
-	needRelease(t)
+	needNewest(t)
 	requireCommands(t, abci, "start")
 }
 
@@ -110,7 +110,7 @@ func TestABCIStore(t *testing.T) {
 			}
 			require.Contains(t, n.get(`/tx_search?query="app.key='name'"`), `"total_count":"1"`)
 			for route, before := range stored.Present {
-				require.Empty(t, missing(before, names(jsonKey, n.get(route))), route)
+				requireKept(t, "synod-abci "+route, before, names(jsonKey, n.get(route)))
 			}
 			require.Contains(t, n.get(`/abci_query?data="name"`), `"c3lub2Q="`) // synod
 		})

@@ -4,14 +4,17 @@ package upgrade
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/suites/upgrade/breakstest"
 	"github.com/synodkit/synod/internal/suites/upgrade/recordingtest"
 	"github.com/synodkit/synod/internal/testnet/api"
 )
@@ -48,6 +51,21 @@ func missing(before, after []string) []string {
 	return slices.DeleteFunc(slices.Clone(before), func(name string) bool { return slices.Contains(after, name) })
 }
 
+// requireKept checks that the names of the newest release are still there, but for exactly those that the
+// list of breaks has. There a name is written behind its owner, as in "synod: tx send --fee".
+func requireKept(t *testing.T, owner string, before, after []string) {
+	t.Helper()
+	if *commit != newest { // an older release may have had names that the newest has removed
+		return
+	}
+	intended := breakstest.Load(t)
+	for _, name := range before {
+		listed, kept := intended.Removes(owner+": "+name), slices.Contains(after, name)
+		assert.False(t, !kept && !listed, "%q is gone, and %s does not list it", owner+": "+name, breakstest.File)
+		assert.False(t, kept && listed, "%q is still there, but %s lists it", owner+": "+name, breakstest.File)
+	}
+}
+
 // keysOf returns the JSON keys of each answer.
 func keysOf(t *testing.T, answers map[string]string) map[string][]string {
 	keys := map[string][]string{}
@@ -61,7 +79,7 @@ func keysOf(t *testing.T, answers map[string]string) map[string][]string {
 func requireNames(t *testing.T, program, known string, list func(path string) []string) {
 	_, before := recordingtest.Written(t, source, 0, func(recordingtest.Site) []string { return list(released(program)) })
 	require.Contains(t, before, known)
-	require.Empty(t, missing(before, list(current(program))), "gone from %s", program)
+	requireKept(t, program, before, list(current(program)))
 }
 
 // commandLines returns a command and those below it, each alone and with each of its flags.
@@ -100,7 +118,7 @@ func requireCommands(t *testing.T, program, known string) {
 }
 
 func TestCommandsAndFlagsRemain(t *testing.T) {
-	needRelease(t)
+	needNewest(t)
 	requireCommands(t, testnet, "tx send")
 }
 
@@ -118,25 +136,22 @@ type outputs struct {
 	Metrics map[string]int      // how many nodes have each
 }
 
-func outputsOf(t *testing.T, r release, binary, protocol string) outputs {
-	w := newNetwork(t, protocol, r.staking)
+func outputsOf(t *testing.T, binary, protocol string) outputs {
+	w := newNetwork(t, protocol)
 	l, n := newLoad(w), w.nodes[0]
 	w.start(binary, w.nodes...)
 	l.advance(8)
 	l.settle()
-	json := answers(n, strings.Fields(r.routes))
+	json := answers(n, strings.Fields("/status /chain?from=1 /headers /validators /health /throughput /peers /ledger"))
 	tx := "/tx/" + l.accepted[0].String()
 	json["tx"], json["account"] = n.get(tx), n.get("/account/"+l.payee().String())
-	if r.blocks {
-		json["block with a transfer"] = n.get(fmt.Sprint("/block/", getJSON[api.Tx](n, tx).Block.Height))
-	}
-	if latest := "/block/latest"; json[latest] != "" { // an empty block lacks the keys of transfers
-		await(t, "the latest block has a transfer", func() bool {
-			l.submit(n)
-			json[latest] += n.get(latest)
-			return strings.Contains(json[latest], `"nonce":`)
-		})
-	}
+	json["block with a transfer"] = n.get(fmt.Sprint("/block/", getJSON[api.Tx](n, tx).Block.Height))
+	const latest = "/block/latest"
+	await(t, "the latest block has a transfer", func() bool { // an empty block lacks the keys of transfers
+		l.submit(n)
+		json[latest] += n.get(latest)
+		return strings.Contains(json[latest], `"nonce":`)
+	})
 	metrics := map[string]int{}
 	for _, n := range w.nodes {
 		text := n.get("/metrics")
@@ -151,23 +166,22 @@ func outputsOf(t *testing.T, r release, binary, protocol string) outputs {
 
 // A node of each version goes through the same run, since some keys and metrics appear only with use.
 func TestRoutesKeysAndMetricsRemain(t *testing.T) {
-	r := needRelease(t)
+	needNewest(t)
 	forEach(t, "leaderschedule tendermint raft", func(t *testing.T, protocol string) {
 		_, before := recordingtest.Written(t, source, 0, func(recordingtest.Site) outputs {
-			return outputsOf(t, r, released(testnet), protocol)
+			return outputsOf(t, released(testnet), protocol)
 		})
-		after := outputsOf(t, r, current(testnet), protocol)
+		after := outputsOf(t, current(testnet), protocol)
 		for name, keys := range before.Keys {
 			// Some keys are left out while their value is zero. One that is gone is missing from every run.
-			gone := missing(keys, after.Keys[name])
-			for runs := 1; runs < 3 && len(gone) > 0; runs++ {
-				gone = missing(gone, outputsOf(t, r, current(testnet), protocol).Keys[name])
+			seen := after.Keys[name]
+			for runs := 1; runs < 3 && len(missing(keys, seen)) > 0; runs++ {
+				seen = append(seen, outputsOf(t, current(testnet), protocol).Keys[name]...)
 			}
-			require.Empty(t, gone, "JSON keys of %s", name)
+			requireKept(t, "testnet "+name, keys, seen)
 		}
-		for name, nodes := range before.Metrics {
-			// A metric that only some of the old nodes have stems from a rare event.
-			require.True(t, nodes < size || after.Metrics[name] > 0, "metric %s is gone", name)
-		}
+		// A metric that only some of the old nodes have stems from a rare event.
+		maps.DeleteFunc(before.Metrics, func(_ string, nodes int) bool { return nodes < size })
+		requireKept(t, "metrics", slices.Sorted(maps.Keys(before.Metrics)), slices.Sorted(maps.Keys(after.Metrics)))
 	})
 }

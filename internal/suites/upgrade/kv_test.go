@@ -13,11 +13,13 @@ import (
 	"github.com/synodkit/synod/internal/testport"
 )
 
+// Today's kv also opens the directory of every release, and reads the entry in it.
 func TestKVInterfacesRemain(t *testing.T) {
 	if needRelease(t).serviceProtocols == "" {
 		t.Skip("the release's kv has no server")
 	}
 	t.Run("commands", func(t *testing.T) {
+		needNewest(t)
 		requireNames(t, "kv", "serve", func(binary string) []string {
 			return append(commandLines(t, binary, ""), nameSet(t, routeName, run(t, binary, "serve", "--help"))...)
 		})
@@ -33,7 +35,7 @@ func TestKVInterfacesRemain(t *testing.T) {
 		})
 		after := kvKeys(t, site, current("kv"), before.ID, "new")
 		for name, keys := range before.Keys {
-			require.Empty(t, missing(keys, after[name]), "JSON keys of %s", name)
+			requireKept(t, "kv "+name, keys, after[name])
 		}
 	})
 }

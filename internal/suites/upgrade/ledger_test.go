@@ -19,7 +19,7 @@ import (
 const nameRegistry = "names" // examples/names, a kvledger application
 
 func TestLedgerCommands(t *testing.T) {
-	needRelease(t)
+	needNewest(t)
 	requireCommands(t, nameRegistry, "tx register")
 }
 

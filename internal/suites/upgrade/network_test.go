@@ -53,9 +53,10 @@ func writtenNetwork[T any](t *testing.T, protocol string, write func(*network) T
 	return networkAt(t, site, protocol), expected
 }
 
-func newNetwork(t *testing.T, protocol string, staking bool) *network {
+// newNetwork returns a network with stake that has not started yet.
+func newNetwork(t *testing.T, protocol string) *network {
 	w := networkAt(t, newSite(t), protocol)
-	w.initTestnet(staking)
+	w.initTestnet(true)
 	return w
 }
 

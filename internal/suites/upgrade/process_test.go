@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -106,19 +105,11 @@ func stop(signal syscall.Signal, servers ...*server) {
 	}
 	for _, s := range servers {
 		err := <-s.exit
-		excused := signal == syscall.SIGKILL || err != nil && s.releaseCrashedInDial()
 		s.process = nil
-		if !excused {
+		if signal != syscall.SIGKILL {
 			require.NoError(s.t, err, "exit of %s", s.name)
 		}
 	}
-}
-
-// releaseCrashedInDial reports whether a released program has met the panic of go-libp2p v0.51.0 when a
-// host closes during a dial. Only today's code can avoid that, and the stop then counts as a kill.
-func (s *server) releaseCrashedInDial() bool {
-	log, _ := os.ReadFile(s.log)
-	return s.process.Path == released(filepath.Base(s.process.Path)) && bytes.Contains(log, []byte("swarm.(*Swarm).nonProxyAddr("))
 }
 
 func (s *server) url() string { return "http://" + s.address }

@@ -45,7 +45,6 @@ func oldest(program string) string {
 // release says what a release has. The lists are separated by spaces.
 type release struct {
 	protocols, shapes               string // all of the testnet's protocols, and one of each shape
-	changed                         string // further protocols for rolling upgrades, whose behaviour has changed since
 	serviceProtocols, serviceShapes string
 	serviceStates                   string // the values of -state for testdata/counters
 	serviceFormat                   uint64
@@ -56,130 +55,63 @@ type release struct {
 	appVersion                      int    // the newest version with which cmd/synod can found its chain
 	sparse                          bool   // see skipUnrecorded
 	staking                         bool
-	batches                         bool // nodes serve POST /txs
-	blocks                          bool // nodes serve GET /block/{height}
 	quiet                           bool // init takes --empty-interval
 	savesDeployments                bool // a backup holds the network's Compose or Kubernetes file
+	modules                         bool // examples/pow is recorded
 	nodeFlags                       string
-	routes                          string // that answer in JSON and need no hash or address
 }
 
-var releases = map[string]release{
-	"0b917c6": {
-		protocols: "leaderschedule tendermint raft",
-		shapes:    "leaderschedule tendermint raft",
-		routes:    "/status /chain?from=1",
-	},
-	"b2de3a6": {
-		protocols: `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
-			zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`,
-		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
-		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
-		serviceShapes:    "raft modsmart jolteon mysticeti",
-		serviceStates:    "memory disk",
-		serviceFormat:    1,
-		outdatedRules:    "tendermint jolteon modsmart smartbft icc algorand snowman mysticeti grandpa",
-		staking:          true,
-		batches:          true,
-		blocks:           true,
-		nodeFlags:        "--snapshot-every 5 --join=false",
-		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers",
-	},
-	"337887f8": {
-		protocols: `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
-			zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`,
-		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
-		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
-		serviceShapes:    "raft modsmart jolteon mysticeti",
-		serviceStates:    "versioned disk",
-		serviceFormat:    2,
-		outdatedRules:    "tendermint jolteon modsmart smartbft icc algorand snowman mysticeti gasper grandpa",
-		rules:            1,
-		versionedRules:   "gasper tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
-		staking:          true,
-		batches:          true,
-		blocks:           true,
-		nodeFlags:        "--snapshot-every 5 --join=false",
-		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers /ledger /block/latest",
-	},
-	"da316af1": {
-		protocols: `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
-			zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`,
-		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
-		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
-		serviceShapes:    "raft modsmart jolteon mysticeti",
-		serviceStates:    "retained disk",
-		serviceFormat:    3,
-		outdatedRules:    "mysticeti bullshark",
-		sparse:           true,
-		rules:            2,
-		versionedRules:   "gasper grandpa tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
-		staking:          true,
-		batches:          true,
-		blocks:           true,
-		nodeFlags:        "--snapshot-every 5 --join=false",
-		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers /ledger /block/latest",
-	},
-	"ff7d22a5": {
-		protocols: `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
-			zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`,
-		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
-		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
-		serviceShapes:    "raft modsmart jolteon mysticeti",
-		serviceStates:    "retained disk",
-		serviceFormat:    3,
-		changed:          "modsmart smartbft icc snowman",
-		optionalRules:    "mysticeti bullshark",
-		appVersion:       1,
-		sparse:           true,
-		rules:            2,
-		versionedRules:   "gasper grandpa tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
-		staking:          true,
-		batches:          true,
-		blocks:           true,
-		nodeFlags:        "--snapshot-every 5 --join=false",
-		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers /ledger /block/latest",
-	},
-	"6b985ad2": {
-		protocols: `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
-			zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`,
-		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
-		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
-		serviceShapes:    "raft modsmart jolteon mysticeti",
-		serviceStates:    "retained disk",
-		serviceFormat:    3,
-		optionalRules:    "mysticeti bullshark",
-		appVersion:       1,
-		sparse:           true,
-		rules:            2,
-		versionedRules:   "gasper grandpa tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
-		staking:          true,
-		batches:          true,
-		blocks:           true,
-		nodeFlags:        "--snapshot-every 5 --join=false",
-		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers /ledger /block/latest",
-	},
-	"a97db00b": {
-		protocols: `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
-			zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`,
-		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
-		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
-		serviceShapes:    "raft modsmart jolteon mysticeti",
-		serviceStates:    "retained disk",
-		serviceFormat:    3,
-		optionalRules:    "mysticeti bullshark",
-		appVersion:       1,
-		sparse:           true,
-		rules:            2,
-		versionedRules:   "gasper grandpa tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
-		staking:          true,
-		batches:          true,
-		blocks:           true,
-		quiet:            true,
-		savesDeployments: true,
-		nodeFlags:        "--snapshot-every 5 --join=false",
-		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers /ledger /block/latest",
-	},
+// newest is the only release whose programs, and whose nodes beside today's, must keep working.
+const newest = "ebed86d8"
+
+var releases = describeReleases()
+
+// describeReleases gives each release by its differences from the one before it.
+func describeReleases() map[string]release {
+	all := map[string]release{}
+
+	r := release{protocols: "leaderschedule tendermint raft", shapes: "leaderschedule tendermint raft"}
+	all["0b917c6"] = r
+
+	r.protocols = `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
+		zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`
+	r.shapes = "gasper praos grandpa tendermint jolteon mysticeti raft zab"
+	r.serviceProtocols = "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark"
+	r.serviceShapes = "raft modsmart jolteon mysticeti"
+	r.serviceStates = "memory disk"
+	r.serviceFormat = 1
+	r.outdatedRules = "tendermint jolteon modsmart smartbft icc algorand snowman mysticeti grandpa"
+	r.staking = true
+	r.nodeFlags = "--snapshot-every 5 --join=false"
+	all["b2de3a6"] = r
+
+	r.serviceStates = "versioned disk"
+	r.serviceFormat = 2
+	r.rules = 1
+	r.versionedRules = "gasper tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark"
+	r.outdatedRules += " gasper"
+	all["337887f8"] = r
+
+	r.serviceStates = "retained disk"
+	r.serviceFormat = 3
+	r.rules = 2
+	r.versionedRules += " grandpa"
+	r.outdatedRules = "mysticeti bullshark"
+	r.sparse = true
+	all["da316af1"] = r
+
+	r.outdatedRules = ""
+	r.optionalRules = "mysticeti bullshark"
+	r.appVersion = 1
+	all["ff7d22a5"] = r
+	all["6b985ad2"] = r
+
+	r.quiet = true
+	r.savesDeployments = true
+	r.modules = true
+	all["a97db00b"] = r
+	all[newest] = r
+	return all
 }
 
 // needRelease returns the release under test, and lets the test run beside others.
@@ -192,22 +124,27 @@ func needRelease(t *testing.T) release {
 	return releases[*commit]
 }
 
-// needPrograms is needRelease for a test in which both versions run together, so that it has no recording.
-func needPrograms(t *testing.T) release {
+// needNewest is needRelease for a test of what programs and scripts rely on.
+func needNewest(t *testing.T) release {
 	r := needRelease(t)
-	if *releasedDir == "" || source.Record != "" || testing.Short() {
-		t.Skip("needs the programs of both trees, without -short: run bash .ci/compat live")
+	if *commit != newest {
+		t.Skip("only the programs of the newest release must keep working")
 	}
 	return r
 }
 
-// runsAllVariants reports whether the release runs live in full. With -short, it writes only what its
-// recordings would hold, and that is checked as they would be.
-func runsAllVariants() bool { return source.Live() && !testing.Short() }
+// needPrograms is needRelease for a test in which both versions run together, so that it has no recording.
+func needPrograms(t *testing.T) release {
+	r := needNewest(t)
+	if !source.Live() {
+		t.Skip("needs the programs of both trees: run bash .ci/compat live")
+	}
+	return r
+}
 
 // skipUnrecorded skips a variant that runs live, but that a sparse release leaves out of its recordings to keep them small.
 func (r release) skipUnrecorded(t *testing.T) {
-	if r.sparse && !runsAllVariants() {
+	if r.sparse && !source.Live() {
 		t.Skip("this variant has no recording")
 	}
 }

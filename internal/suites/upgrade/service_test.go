@@ -117,7 +117,7 @@ func (c *cluster) requireState() {
 	}
 }
 
-// serviceStatus is a part of service.Status. Release b2de3a6 reports no formats.
+// serviceStatus is a part of service.Status.
 type serviceStatus struct {
 	Format  uint64
 	Members []struct{ Format uint64 }

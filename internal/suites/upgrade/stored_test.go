@@ -91,7 +91,7 @@ func testStoredNetwork(t *testing.T, protocol string, staking bool, killed int) 
 	l.requireIndexed(w.nodes[0])
 	l.requireIndexed(w.nodes[size-1])
 	require.True(t, !staking || w.bonded(w.nodes[0]), "the bond is lost")
-	if !runsAllVariants() && staking && listed(releases[*commit].outdatedRules, protocol) { // in place of TestRollingSwitchOfRules
+	if staking && listed(releases[*commit].outdatedRules, protocol) {
 		l.switchRules(stored.Rules, stored.Blocks)
 	}
 }
@@ -103,7 +103,7 @@ func continues(protocol string, staking bool) bool {
 		return false
 	}
 	r := releases[*commit]
-	return runsAllVariants() || long.On() || staking == r.staking && listed(r.shapes+" "+r.outdatedRules, protocol)
+	return source.Live() || long.On() || staking == r.staking && listed(r.shapes+" "+r.outdatedRules, protocol)
 }
 
 // requireIndexed looks up every accepted transfer. A node indexes the blocks of the first two releases

@@ -16,7 +16,7 @@ import (
 const synod = "synod" // cmd/synod, a chain with staking under Rules 1
 
 func TestSynodCommands(t *testing.T) {
-	needRelease(t)
+	needNewest(t)
 	requireCommands(t, synod, "keys encrypt")
 }
 
@@ -127,7 +127,7 @@ func TestSynodStakeAndEra(t *testing.T) {
 		w.requireRules(upgraded)
 		require.Equal(t, stored.Delegations, getJSON[api.Value](upgraded, "/query/staking.delegations").Value)
 		for route, schema := range stored.Schemas {
-			require.Empty(t, missing(schema, schemaOf(upgraded, route)), route)
+			requireKept(t, "synod "+route, schema, schemaOf(upgraded, route))
 		}
 		w.start(before, w.nodes[size/2:]...)
 		for client, n := range map[string]*server{before: upgraded, after: old} {

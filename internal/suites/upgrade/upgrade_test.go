@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 )
 
@@ -38,32 +39,54 @@ func (w *network) requirePrefix(n *server, want []api.Block) {
 	require.Equal(w.t, want, got, "blocks of %s", n.name)
 }
 
-// A quorum is three of the four nodes. So finality with two of each version, or with one node down,
-// shows that old and new nodes vote together.
 func TestRollingUpgrade(t *testing.T) {
-	r := needPrograms(t)
-	forEach(t, r.shapes+" "+r.changed, func(t *testing.T, protocol string) {
-		w := newNetwork(t, protocol, r.staking)
-		l := newLoad(w)
-		w.start(released(testnet), w.nodes...)
-		l.advance(5)
-		for i, n := range w.nodes {
-			stop(syscall.SIGTERM, n)
-			if protocol != "snowman" { // its default parameters need all four
-				l.advance(4)
-			}
-			w.start(current(testnet), n)
-			l.advance(4)
-			w.requireRules(n)
-			if r.batches && i == 1 { // two nodes of each version
-				l.bursts()
-			}
-			l.settle()
-			if r.staking && i == 0 { // the weights change while the versions are mixed
-				w.bond()
-			}
-			w.awaitFinality()
-		}
-		stop(syscall.SIGTERM, w.nodes...)
+	forEach(t, needPrograms(t).shapes, func(t *testing.T, protocol string) {
+		w := newNetwork(t, protocol)
+		w.upgradeUnderLoad(w.requireRules)
 	})
+}
+
+// The newest release can found a network on older rules, so today's nodes must still vote under those.
+// Version 1 runs only with -long.
+func TestRollingUpgradeUnderOlderRules(t *testing.T) {
+	r, ceilings := needPrograms(t), "0"
+	if long.On() {
+		ceilings += " 1"
+	}
+	forEach(t, r.versionedRules, func(t *testing.T, protocol string) {
+		forEach(t, ceilings, func(t *testing.T, ceiling string) {
+			w := newNetwork(t, protocol)
+			w.flags = []string{"--rules-ceiling", ceiling}
+			w.upgradeUnderLoad(func(n *server) {
+				await(t, n.name+" runs version "+ceiling+" of the rules", func() bool { return fmt.Sprint(w.status(n).Rules) == ceiling })
+			})
+		})
+	})
+}
+
+// upgradeUnderLoad founds a network with the release, replaces one node after the other, and checks the
+// rules of each. A quorum is three of the four nodes. So finality with two of each version, or with one
+// node down, shows that old and new nodes vote together.
+func (w *network) upgradeUnderLoad(requireRules func(*server)) {
+	l := newLoad(w)
+	w.start(released(testnet), w.nodes...)
+	l.advance(5)
+	for i, n := range w.nodes {
+		stop(syscall.SIGTERM, n)
+		if w.protocol != "snowman" { // its default parameters need all four
+			l.advance(4)
+		}
+		w.start(current(testnet), n)
+		l.advance(4)
+		requireRules(n)
+		if i == 1 { // two nodes of each version
+			l.bursts()
+		}
+		l.settle()
+		if i == 0 { // the weights change while the versions are mixed
+			w.bond()
+		}
+		w.awaitFinality()
+	}
+	stop(syscall.SIGTERM, w.nodes...)
 }

@@ -88,7 +88,7 @@ func TestSynodWalletJournals(t *testing.T) {
 }
 
 func TestSynodJavaScriptExports(t *testing.T) {
-	needRelease(t)
+	needNewest(t)
 	requireNames(t, "js", "connect.send", func(dir string) []string {
 		return strings.Fields(run(t, "node", "testdata/exports.mjs", dir))
 	})

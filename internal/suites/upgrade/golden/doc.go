@@ -4,7 +4,6 @@
 // under Rules 0 and 1 and with staking, and the exported types that programs store. Runs under older
 // consensus rules need the build tag wide.
 //
-// The tests use only the public API, so they also compile in a released tree, where
-// `bash .ci/compat record COMMIT golden` writes testdata/COMMIT. Never record the files of a release
-// with later code.
+// `bash .ci/compat record COMMIT golden` writes testdata/COMMIT with that release's own copy of these tests.
+// Never record the files of a release with later code.
 package golden

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"testing"
 	"time"
 
@@ -75,21 +74,15 @@ func newRecording(t *testing.T, p host.Protocol, version uint32) *recording {
 	return r
 }
 
-// newestRules and setRules use reflection because b2de3a6 has only version 0, and no such fields.
 func newestRules(p host.Protocol) uint32 {
 	_, traits := p.Describe()
-	if v := reflect.ValueOf(traits).FieldByName("Version"); v.IsValid() {
-		return uint32(v.Uint())
-	}
-	return 0
+	return traits.Version
 }
 
 func setRules(c *host.Config, floor, ready, ceiling uint32) {
-	if v := reflect.ValueOf(c).Elem().FieldByName("Versions"); v.IsValid() {
-		v.FieldByName("Floor").SetUint(uint64(floor))
-		v.FieldByName("Ready").SetUint(uint64(ready))
-		v.FieldByName("Ceiling").Set(reflect.ValueOf(&ceiling))
-	}
+	c.Versions.Floor = floor
+	c.Versions.Ready = ready
+	c.Versions.Ceiling = &ceiling
 }
 
 func simulate(t *testing.T, scenario func(context.Context) error) {

@@ -21,8 +21,7 @@ func TestReleasedSamples(t *testing.T) {
 		for line := range strings.Lines(string(content)) {
 			name, want, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
 			// Version 1 needs two thirds of large stakes too, and no certificate depends on this trait.
-			// The release, which has no versions, also runs this test.
-			if _, versioned := reflect.TypeFor[host.Traits]().FieldByName("Version"); versioned && name == "algorand/quorum" {
+			if name == "algorand/quorum" {
 				want = strings.Replace(want, "879609302221", "733007751851", 1)
 			}
 			require.Contains(t, today, name)

@@ -2,5 +2,4 @@
 
 package golden
 
-// These tests also compile in released trees, so they cannot ask internal/long.
 const wide = true

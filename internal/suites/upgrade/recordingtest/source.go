@@ -75,7 +75,9 @@ func (s *Source) record(t *testing.T, site Site, ports int, write func(Site) any
 	if _, err := os.Stat(target); err == nil {
 		return
 	}
-	site.Port = testport.Reserve(keepingPorts{t, s}, ports)
+	if ports > 0 { // even a reservation of none keeps a listener
+		site.Port = testport.Reserve(keepingPorts{t, s}, ports)
+	}
 	raw, err := json.MarshalIndent(notes[any]{site.Port, write(site)}, "", "\t")
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(site.Dir, notesFile), raw, 0o600))

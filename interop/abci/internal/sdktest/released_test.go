@@ -19,6 +19,7 @@ import (
 var (
 	released = flag.String("released", "", "the directory of a release's synod-abci and sdkapp")
 	source   = recordingtest.Flags(flag.CommandLine)
+	_        = flag.Bool("long", false, "has no effect; .ci/compat gives its flags to all parts")
 )
 
 const releasedValidators = 2
