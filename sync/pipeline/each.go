@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/synodkit/synod/internal/failure"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/prop"
@@ -42,13 +43,24 @@ func Each[T any](ctx context.Context, values Stream[T], workers int, f func(cont
 		})
 		return nil
 	})
-	if _, panicked := errors.AsType[*registry.PanicError](err); panicked || errors.Is(err, registry.ErrGoexit) {
-		return err
+	switch failed := l.failed.Load(); {
+	case crashed(err):
+	case failed != nil:
+		err = *failed
+	default:
+		err = cmp.Or(ended(ctx), upstream) // all else that the scope can report is the end of ctx
 	}
-	if failed := l.failed.Load(); failed != nil {
-		return *failed
+	if crashed(upstream) && !errors.Is(err, upstream) {
+		return failure.Join(err, upstream)
 	}
-	return cmp.Or(ended(ctx), upstream) // all else that the scope can report is the end of ctx
+	return err
+}
+
+// crashed reports whether err tells of a panic or Goexit, which no earlier error may hide. An earlier
+// stage, or a scope in f, returns one as an error.
+func crashed(err error) bool {
+	_, panicked := errors.AsType[*registry.PanicError](err)
+	return panicked || errors.Is(err, registry.ErrGoexit)
 }
 
 // loop is the state of one call of Each.
@@ -89,8 +101,8 @@ func (l *loop[T]) dispatch(ctx context.Context, s *registry.Scope, v T) error {
 func (l *loop[T]) work(ctx context.Context, v *T) error {
 	for ctx.Err() == nil {
 		if err := l.f(ctx, *v); err != nil {
-			// A call that was cancelled first has not failed by itself, whatever it returns.
-			if ctx.Err() == nil && l.failed.CompareAndSwap(nil, new(err)) {
+			// A call that was cancelled first has not failed by itself, unless it has crashed.
+			if ctx.Err() == nil && l.failed.CompareAndSwap(nil, new(err)) || crashed(err) {
 				return err
 			}
 			return nil

@@ -191,6 +191,47 @@ func TestEachEndsAStreamThatWaitsOrPanics(t *testing.T) {
 	}, simtest.Runs(10))
 }
 
+// An earlier stage, or a scope in f, returns its panic as an error.
+func TestEachReportsAPanicThatFollowsItsCancellation(t *testing.T) {
+	crashes := func(ctx context.Context, started *stm.Var[bool]) error {
+		return registry.Run(env.WithoutCancel(ctx), func(_ context.Context, s *registry.Scope) error {
+			s.Go("crash", func(context.Context) error {
+				started.Store(ctx, true)
+				_ = env.Sleep(ctx, time.Hour)
+				panic("bad row")
+			})
+			return nil
+		})
+	}
+	for _, inStream := range []bool{true, false} {
+		for _, signalled := range []bool{true, false} {
+			err := sim.Run(1, func(ctx context.Context) error {
+				ctx, signal := env.WithCancel(ctx)
+				defer signal()
+				started := stm.NewVar(false)
+				stream := count(2)
+				if inStream {
+					stream = func(ctx context.Context, emit func(int) error) error { return cmp.Or(emit(0), crashes(ctx, started)) }
+				}
+				return pipeline.Each(ctx, stream, 2, func(ctx context.Context, v int) error {
+					if v == 1 {
+						return crashes(ctx, started)
+					}
+					_ = stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(started.Get(tx)); return nil })
+					if signalled {
+						signal()
+						return nil
+					}
+					return io.EOF
+				})
+			}).Err
+			assert.ErrorAs(t, err, new(*registry.PanicError), "in the stream: %v, signalled: %v", inStream, signalled)
+			assert.NotErrorIs(t, err, context.Canceled)
+			assert.Equal(t, !signalled, errors.Is(err, io.EOF))
+		}
+	}
+}
+
 func TestEachCallsNothingWithoutValuesTimeOrWorkers(t *testing.T) {
 	fail := func(context.Context, int) error { panic("called") }
 	require.NoError(t, pipeline.Each(t.Context(), count(0), 2, fail))
