@@ -2,6 +2,7 @@ package loadcache
 
 import (
 	"context"
+	"errors"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/seam"
@@ -65,9 +66,13 @@ func (c *Cache[K, V]) limit(loading context.Context, d *detached[V]) {
 	})
 }
 
+// errCrashed answers the callers of a load that has not returned. Without a result, they would run it
+// again, and so panic outside the scope that reports the first panic.
+var errCrashed = errors.New("cache: the load has panicked")
+
 // run is the job of a detached load. loading has its caller's values, and ends with d.cancel.
 func (c *Cache[K, V]) run(task, loading context.Context, key K, d *detached[V], load func(context.Context) (V, error)) {
-	var r *result[V] // stays nil after a cancellation or a panic
+	var r *result[V] // nil after a cancellation
 	weight := 0
 	defer func() {
 		loser, _ := stm.Query(task, func(tx *stm.Tx) *detached[V] { return c.finish(tx, key, d, r, weight) }) // never waits
@@ -79,11 +84,13 @@ func (c *Cache[K, V]) run(task, loading context.Context, key K, d *detached[V], 
 	if ctx.Err() != nil {
 		return
 	}
+	r = &result[V]{err: errCrashed} // unless load and weigh return
 	v, err := load(ctx)
 	weight = c.weigh(v, err)
+	*r = result[V]{v, err}
 	// ctx follows the task's context only after a moment, so that one is asked too.
-	if err == nil || !ended(ctx) && !ended(task) {
-		r = &result[V]{v, err}
+	if err != nil && (ended(ctx) || ended(task)) {
+		r = nil
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -207,6 +208,21 @@ func TestPanicOfALoadFailsTheScope(t *testing.T) {
 	})
 	require.ErrorAs(t, err, new(*registry.PanicError))
 	require.ErrorContains(t, err, "bad row")
+}
+
+func TestLoadThatHasPanickedIsNotRepeated(t *testing.T) {
+	loads := 0
+	err := served(Config[int]{}, func(ctx context.Context, c *Cache[int, int]) error {
+		_, err := c.Get(env.WithoutCancel(ctx), 0, func(context.Context) (int, error) {
+			loads++
+			panic("bad row")
+		})
+		assert.Error(t, err)
+		return err
+	})
+	require.Equal(t, 1, loads)
+	require.ErrorAs(t, err, new(*registry.PanicError))
+	require.Equal(t, 1, strings.Count(err.Error(), "bad row"))
 }
 
 func TestCacheAddsNoErrorToACancelledScope(t *testing.T) {

@@ -19,7 +19,7 @@
 //
 // The error of a load goes to every caller waiting for it and is not stored. That of an abandoned
 // load goes to nobody, and no caller receives another's cancellation. A panic of a load fails the
-// scope. An invalid configuration panics.
+// scope, and its callers get an error. An invalid configuration panics.
 //
 // # Limits
 //
