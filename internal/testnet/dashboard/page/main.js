@@ -18,7 +18,7 @@ let describedAt = 0;
 /** Asks for the ledger's description every few seconds, since an upgrade changes it. @param {World} world */
 async function describeLedger(world) {
   if (Math.abs(world.state.millis - describedAt) < 5_000 || bestNode(world.state).silent) return;
-  const found = await find("ledger", "", {}).catch(ifAbsent); // older releases have none
+  const found = await find("ledger", "", {}).catch(ifAbsent);
   world.ledger = found?.value ?? { ...world.ledger, name: world.network.network };
   describedAt = world.state.millis;
 }
