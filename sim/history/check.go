@@ -87,7 +87,7 @@ func checkPart(ctx context.Context, model porcupine.Model, ops []porcupine.Opera
 	case j.panicked != nil:
 		return j.panicked
 	case j.left > 0:
-		return interrupted(ctx)
+		return inconclusive{interrupted(ctx)}
 	}
 	open := 0
 	for _, op := range ops {

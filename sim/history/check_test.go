@@ -84,6 +84,7 @@ func TestCheckEndsWithItsContext(t *testing.T) {
 	}))
 	require.ErrorIs(t, err, context.Canceled)
 	require.ErrorIs(t, err, io.ErrClosedPipe)
+	require.ErrorAs(t, err, new(inconclusive))
 	require.LessOrEqual(t, steps, stepsPerPoll)
 
 	h = New()

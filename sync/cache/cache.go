@@ -31,6 +31,8 @@ type Cache[K comparable, V any] struct{ inner *loadcache.Cache[K, V] }
 
 // New returns an empty cache whose loads run under a daemon of s. Once s is cancelled or has closed,
 // the cache still works, but each load runs on its caller.
+//
+// Acquire what the loads use before you call New. A later resource of s is released while loads may still run.
 func New[K comparable, V any](ctx context.Context, s *registry.Scope, cfg Config[V]) *Cache[K, V] {
 	return &Cache[K, V]{loadcache.NewIn[K](ctx, s, loadcache.Config[V](cfg))}
 }

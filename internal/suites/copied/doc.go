@@ -1,7 +1,7 @@
 // Package copied has only tests. They copy what the manual invites users to copy into an outside
 // module, and build and test it there. The folders are those that examples/README.md lists.
 //
-// The tests named TestReleased do the same with the newest release's folders, its Examples, and a project of
+// The tests in released_test.go do the same with the newest release's folders, its Examples, and a project of
 // its synod new. Those must work on today's code after the repairs in internal/suites/upgrade/breaks.txt, and
 // must need each of them. `bash .ci/compat recorded examples copies` runs these tests.
 //
