@@ -73,12 +73,13 @@ func TestReleasedBreaksHaveSteps(t *testing.T) {
 	manual, err := os.ReadFile(filepath.Join("../../..", breakstest.Manual))
 	require.NoError(t, err)
 	unwrapped := strings.Join(strings.Fields(string(manual)), " ")
-	known := []string{breakstest.Names, project}
+	known := []string{project}
 	for _, name := range copyable(t, *releasedTree) {
 		known = append(known, copyOf+name)
 	}
 	for _, b := range list {
-		assert.True(t, slices.Contains(known, b.What) || strings.HasPrefix(b.What, examplesOf), "%q is none of %q, nor %sDIR", b.What, known, examplesOf)
+		checkedElsewhere := strings.HasPrefix(b.What, examplesOf) || strings.HasPrefix(b.What, breakstest.Names)
+		assert.True(t, checkedElsewhere || slices.Contains(known, b.What), "%q is none of the programs %q", b.What, known)
 		assert.True(t, strings.Contains(unwrapped, b.Words), "%s lacks the step for %s, with the words %q", breakstest.Manual, b.What, b.Words)
 	}
 }

@@ -5,9 +5,11 @@ package upgrade
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -109,9 +111,8 @@ func TestABCIStore(t *testing.T) {
 				require.Empty(t, missing(nameSet(t, jsonKey, before), names(jsonKey, n.get(route))), route)
 			}
 			require.Contains(t, n.get(`/tx_search?query="app.key='name'"`), `"total_count":"1"`)
-			for route, before := range stored.Present {
-				requireKept(t, "synod-abci "+route, before, names(jsonKey, n.get(route)))
-			}
+			present := keysOf(t, answers(n.server, slices.Collect(maps.Keys(stored.Present))))
+			requireKept(t, "synod-abci keys", flatten(stored.Present), flatten(present))
 			require.Contains(t, n.get(`/abci_query?data="name"`), `"c3lub2Q="`) // synod
 		})
 	})

@@ -8,10 +8,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/suites/upgrade/breakstest"
@@ -51,19 +51,24 @@ func missing(before, after []string) []string {
 	return slices.DeleteFunc(slices.Clone(before), func(name string) bool { return slices.Contains(after, name) })
 }
 
-// requireKept checks that the names of the newest release are still there, but for exactly those that the
-// list of breaks has. There a name is written behind its owner, as in "synod: tx send --fee".
-func requireKept(t *testing.T, owner string, before, after []string) {
+// requireKept checks that the newest release's names of a kind are still there, but for exactly those that
+// the list of breaks has. It must get all names of the kind, or a line for another one would seem stale.
+func requireKept(t *testing.T, kind string, before, after []string) {
 	t.Helper()
 	if *commit != newest { // an older release may have had names that the newest has removed
 		return
 	}
-	intended := breakstest.Load(t)
-	for _, name := range before {
-		listed, kept := intended.Removes(owner+": "+name), slices.Contains(after, name)
-		assert.False(t, !kept && !listed, "%q is gone, and %s does not list it", owner+": "+name, breakstest.File)
-		assert.False(t, kept && listed, "%q is still there, but %s lists it", owner+": "+name, breakstest.File)
+	require.NoError(t, breakstest.Load(t).CompareNames(kind, before, after))
+}
+
+// flatten writes each name behind its group, as in "/status height".
+func flatten(groups map[string][]string) (all []string) {
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		for _, name := range groups[group] {
+			all = append(all, group+" "+name)
+		}
 	}
+	return all
 }
 
 // keysOf returns the JSON keys of each answer.
@@ -167,21 +172,34 @@ func outputsOf(t *testing.T, binary, protocol string) outputs {
 // A node of each version goes through the same run, since some keys and metrics appear only with use.
 func TestRoutesKeysAndMetricsRemain(t *testing.T) {
 	needNewest(t)
-	forEach(t, "leaderschedule tendermint raft", func(t *testing.T, protocol string) {
+	const protocols = "leaderschedule tendermint raft"
+	var mu sync.Mutex
+	oldKeys, newKeys := map[string][]string{}, map[string][]string{} // by protocol
+	oldMetrics, newMetrics := map[string][]string{}, map[string][]string{}
+	t.Cleanup(func() { // after the parallel subtests
+		if len(oldKeys) == len(strings.Fields(protocols)) { // a subtest may have failed, or only have recorded
+			requireKept(t, "testnet keys", flatten(oldKeys), flatten(newKeys))
+			requireKept(t, "metrics", flatten(oldMetrics), flatten(newMetrics))
+		}
+	})
+	forEach(t, protocols, func(t *testing.T, protocol string) {
 		_, before := recordingtest.Written(t, source, 0, func(recordingtest.Site) outputs {
 			return outputsOf(t, released(testnet), protocol)
 		})
 		after := outputsOf(t, current(testnet), protocol)
-		for name, keys := range before.Keys {
-			// Some keys are left out while their value is zero. One that is gone is missing from every run.
-			seen := after.Keys[name]
-			for runs := 1; runs < 3 && len(missing(keys, seen)) > 0; runs++ {
-				seen = append(seen, outputsOf(t, current(testnet), protocol).Keys[name]...)
-			}
-			requireKept(t, "testnet "+name, keys, seen)
+		// Some keys are left out while their value is zero. One that is gone is missing from every run.
+		seen := flatten(after.Keys)
+		for runs := 1; runs < 3 && len(missing(flatten(before.Keys), seen)) > 0; runs++ {
+			seen = append(seen, flatten(outputsOf(t, current(testnet), protocol).Keys)...)
 		}
 		// A metric that only some of the old nodes have stems from a rare event.
 		maps.DeleteFunc(before.Metrics, func(_ string, nodes int) bool { return nodes < size })
-		requireKept(t, "metrics", slices.Sorted(maps.Keys(before.Metrics)), slices.Sorted(maps.Keys(after.Metrics)))
+
+		mu.Lock()
+		defer mu.Unlock()
+		oldKeys[protocol] = flatten(before.Keys)
+		newKeys[protocol] = seen
+		oldMetrics[protocol] = slices.Sorted(maps.Keys(before.Metrics))
+		newMetrics[protocol] = slices.Sorted(maps.Keys(after.Metrics))
 	})
 }

@@ -34,9 +34,7 @@ func TestKVInterfacesRemain(t *testing.T) {
 			return member{id, kvKeys(t, site, released("kv"), id, "old")}
 		})
 		after := kvKeys(t, site, current("kv"), before.ID, "new")
-		for name, keys := range before.Keys {
-			requireKept(t, "kv "+name, keys, after[name])
-		}
+		requireKept(t, "kv keys", flatten(before.Keys), flatten(after))
 	})
 }
 

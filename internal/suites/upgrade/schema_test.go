@@ -50,7 +50,7 @@ func TestSchemasProofsAndCheckpointsRemain(t *testing.T) {
 	l.advance(2)
 	w.requirePrefix(n, stored.Blocks)
 	w.ask(oldest(testnet), n, "light bob --consensus %s", w.protocol)
-	requireKept(t, "testnet /openapi.json", stored.Schema, schemaOf(n, "/openapi.json"))
+	requireKept(t, "testnet schema", stored.Schema, schemaOf(n, "/openapi.json"))
 }
 
 func schemaOf(n *server, route string) []string { return keyPaths("", getJSON[any](n, route)) }

@@ -83,6 +83,10 @@ type storedStake struct {
 	Schemas     map[string][]string // by route
 }
 
+func schemasOf(n *server) map[string][]string {
+	return map[string][]string{"/openapi.json": schemaOf(n, "/openapi.json"), "/ledger": schemaOf(n, "/ledger")}
+}
+
 func (w *network) restoreArgs(folder string) []string {
 	return []string{"store", "restore", "--home", w.path(folder), "--from", w.path("checkpoint"), "--replace", "--unsafe-allow-old", "--era", era}
 }
@@ -103,7 +107,7 @@ func (w *network) storeStake() (s storedStake) {
 	w.awaitHeight(last + 2)
 	s.Blocks = w.chain(n)[:last]
 	s.Delegations = getJSON[api.Value](n, "/query/staking.delegations").Value
-	s.Schemas = map[string][]string{"/openapi.json": schemaOf(n, "/openapi.json"), "/ledger": schemaOf(n, "/ledger")}
+	s.Schemas = schemasOf(n)
 	stop(syscall.SIGKILL, n)
 	stop(syscall.SIGTERM, w.nodes[1:]...)
 	return s
@@ -126,9 +130,7 @@ func TestSynodStakeAndEra(t *testing.T) {
 		w.requirePrefix(upgraded, stored.Blocks)
 		w.requireRules(upgraded)
 		require.Equal(t, stored.Delegations, getJSON[api.Value](upgraded, "/query/staking.delegations").Value)
-		for route, schema := range stored.Schemas {
-			requireKept(t, "synod "+route, schema, schemaOf(upgraded, route))
-		}
+		requireKept(t, "synod schema", flatten(stored.Schemas), flatten(schemasOf(upgraded)))
 		w.start(before, w.nodes[size/2:]...)
 		for client, n := range map[string]*server{before: upgraded, after: old} {
 			w.transact(client, n, "unbond --from carol --validator node1 --shares 1000000")

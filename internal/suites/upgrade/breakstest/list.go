@@ -1,6 +1,7 @@
 package breakstest
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,14 +19,22 @@ const (
 	Manual = "docs/upgrading/README.md"
 )
 
-// Names is the What of a line about removed commands, flags, routes, JSON keys, metrics or JavaScript exports.
-const Names = "names"
+// Names begins the What of a line about removed names, as in "names metrics".
+const Names = "names "
+
+// nameKinds lists what may follow [Names]. A line of another kind would never be tried.
+func nameKinds() []string {
+	return []string{
+		"testnet", "names", "synod", "synod-abci", "kv", "js", // commands, flags and exports
+		"testnet keys", "synod-abci keys", "kv keys", "testnet schema", "synod schema", "metrics",
+	}
+}
 
 // Break is a line of the list.
 type Break struct {
-	What   string // a program, or Names
+	What   string // a program, or a kind of names
 	Words  string // a quotation from its step in Manual
-	Repair string // a shell command, or for Names a regular expression
+	Repair string // a shell command, or for names a regular expression
 }
 
 // List holds the lines in their order.
@@ -52,7 +61,10 @@ func parse(text string) (list List, _ error) {
 			return nil, fmt.Errorf(`line %q is not of the form "WHAT | WORDS | REPAIR"`, line)
 		}
 		b := Break{What: fields[0], Words: fields[1], Repair: fields[2]}
-		if b.What == Names {
+		if kind, ok := strings.CutPrefix(b.What, Names); ok {
+			if !slices.Contains(nameKinds(), kind) {
+				return nil, fmt.Errorf("line %q: the kind of names is none of %q", line, nameKinds())
+			}
 			if _, err := regexp.Compile(b.Repair); err != nil {
 				return nil, fmt.Errorf("line %q: %w", line, err)
 			}
@@ -67,7 +79,30 @@ func (l List) Of(what string) List {
 	return slices.DeleteFunc(slices.Clone(l), func(b Break) bool { return b.What != what })
 }
 
-// Removes reports whether a line of [Names] matches a name.
-func (l List) Removes(name string) bool {
-	return slices.ContainsFunc(l.Of(Names), func(b Break) bool { return regexp.MustCompile(b.Repair).MatchString(name) })
+// CompareNames returns an error for each name of a kind that is gone without a line, and for each line
+// that matches a remaining name or no name.
+func (l List) CompareNames(kind string, before, after []string) error {
+	if !slices.Contains(nameKinds(), kind) {
+		panic("breakstest: unknown kind of names " + kind)
+	}
+	var problems []error
+	listed := map[string]bool{}
+	for _, b := range l.Of(Names + kind) {
+		pattern := regexp.MustCompile(b.Repair)
+		if !slices.ContainsFunc(before, pattern.MatchString) {
+			problems = append(problems, fmt.Errorf("%s: the pattern %s of %s matches no name of the release", b.What, pattern, File))
+		}
+		for _, name := range before {
+			listed[name] = listed[name] || pattern.MatchString(name)
+		}
+	}
+	for _, name := range before {
+		switch kept := slices.Contains(after, name); {
+		case !kept && !listed[name]:
+			problems = append(problems, fmt.Errorf("%s%s: %q is gone, and %s does not list it", Names, kind, name, File))
+		case kept && listed[name]:
+			problems = append(problems, fmt.Errorf("%s%s: %q is still there, but %s lists it", Names, kind, name, File))
+		}
+	}
+	return errors.Join(problems...)
 }
