@@ -155,6 +155,9 @@ func (r *Router) Run(ctx context.Context) error {
 			} else {
 				in.Stream.Reset(p2p.CodeShutdown)
 			}
+			if ctx.Err() != nil { // the scope may have refused the task, which then resets nothing
+				in.Stream.Reset(p2p.CodeShutdown)
+			}
 		})
 	}, registry.WithName("router"))
 }
