@@ -145,8 +145,8 @@ func (p *Peer) decide(tx *stm.Tx, from *claims) *request {
 }
 
 // request asks, and takes what comes.
-func (p *Peer) request(ctx context.Context, s *p2p.Session, idle InitiatorIdle, r *request) (_ InitiatorIdle, err error) {
-	defer func() { p.settle(ctx, r, err != nil) }()
+func (p *Peer) request(ctx context.Context, s *p2p.Session, idle InitiatorIdle, r *request) (InitiatorIdle, error) {
+	defer p.settle(ctx, r)
 	bodies, err := idle.Request(&MsgRequest{IDs: r.ids})
 	for err == nil {
 		var m InitiatorBodiesMsg
@@ -166,10 +166,10 @@ func (p *Peer) request(ctx context.Context, s *p2p.Session, idle InitiatorIdle, 
 }
 
 // settle ends a request. What has not come may be asked for again, should the peer open another session.
-func (p *Peer) settle(ctx context.Context, r *request, failed bool) {
+func (p *Peer) settle(ctx context.Context, r *request) {
 	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // cannot fail: it never waits
 		r.from.leases.Release(tx, r.lease)
-		p.client.ended(tx, r, failed)
+		p.client.ended(tx, r)
 		ads := p.ads.Get(tx).Edit()
 		for _, id := range r.ids {
 			ads.Append(id)

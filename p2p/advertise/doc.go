@@ -14,8 +14,8 @@
 // for: the oldest first, as many as fit a request. It takes a lease on them for Config.HedgeAfter, after which other peers that have them may be asked too.
 //
 // Copies of a body would share our link, so the lease is renewed while the request is not slow. Its stream must bring 16 KiB/s. That rate, times the number of
-// requests that are receiving, must also reach a quarter of the best rate that the client has seen, which halves each minute. Once a renewed request has failed, its
-// bodies get no renewal for a minute, so that many slow peers cost no more than one. The failure of a public peer does not count for essential ones.
+// requests that are receiving, must also reach a quarter of the best rate that the client has seen, which halves each minute. The bodies that a renewed request
+// has not brought get no renewal for a minute, so that many slow peers cost no more than one. The failure of a public peer does not count for essential ones.
 //
 // Bodies come in the order asked for; those that are gone are left out. Each must have its id as its hash.
 //
@@ -32,7 +32,8 @@
 // [BodyBytesMax] a body, [RequestMax] ids a request, [AdsMax] advertisements a peer: then Heard waits. Each body is due within 30 s. A session that has
 // nothing to ask for may rest for ever (package keepalive tells whether the peer lives).
 //
-// A client that knows no better rate waits for a slow peer, at worst until that request fails. On a link below 16 KiB/s, raise HedgeAfter above the time of a body.
+// A client that knows no better rate waits for a slow peer, at worst for one request, which may take 30 s for each of its bodies.
+// On a link below 16 KiB/s, raise HedgeAfter above the time of a body.
 //
 // # Sources
 //

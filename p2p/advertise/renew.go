@@ -90,13 +90,18 @@ func (c *Client) received(ctx context.Context, r *request, bytes int) {
 }
 
 // ended records what a request has shown of the link and of its bodies.
-func (c *Client) ended(tx *stm.Tx, r *request, failed bool) {
+func (c *Client) ended(tx *stm.Tx, r *request) {
 	if r.bytes == 0 {
 		return
 	}
 	link, now := c.inflow.Get(tx), env.Time(tx)
 	c.inflow.Set(tx, inflow{link.receiving - 1, max(link.bestAt(now), c.rate(r, now)), now})
-	if failed && r.renewed {
-		r.from.spend(tx, r.asked) // r.ids is empty after a wrong body
+	if !r.renewed {
+		return
+	}
+	// A request that ends well counts too, since a peer may say of any body that it is gone.
+	missing := slices.DeleteFunc(slices.Clone(r.asked), func(id chain.Hash) bool { return c.cfg.Has(tx, id) })
+	if len(missing) > 0 {
+		r.from.spend(tx, missing)
 	}
 }

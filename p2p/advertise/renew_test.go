@@ -41,14 +41,19 @@ func (f forged) Body(*stm.Tx, chain.Hash) ([]byte, bool) { return f, true }
 // offer connects the holders to c, a millisecond apart, so that they are asked in their order.
 func (s stage) offer(c *Client, body []byte, holders ...holder) {
 	for _, h := range holders {
-		mine, theirs := simnet.NewLink(s.ctx, simnet.Config{Latency: 10 * time.Millisecond, BytesPerSecond: h.rate}).Pipe()
-		p := c.Peer()
-		assert.NoError(s.t, s.advertise(p, idsOf(body)...))
-		conn := p2p.Conn{Stream: mine, Essential: func(context.Context) bool { return h.essential }}
-		s.scope.Go("serve", func(ctx context.Context) error { _ = Serve(ctx, p2p.Conn{Stream: theirs}, h.source); return nil })
-		s.scope.Go("fetch", func(ctx context.Context) error { _ = p.Fetch(ctx, conn); return nil })
+		s.connect(c, idsOf(body), h)
 		s.sleep(time.Millisecond)
 	}
+}
+
+// connect starts the sessions with a holder that has advertised ids.
+func (s stage) connect(c *Client, ids []chain.Hash, h holder) {
+	mine, theirs := simnet.NewLink(s.ctx, simnet.Config{Latency: 10 * time.Millisecond, BytesPerSecond: h.rate}).Pipe()
+	p := c.Peer()
+	assert.NoError(s.t, s.advertise(p, ids...))
+	conn := p2p.Conn{Stream: mine, Essential: func(context.Context) bool { return h.essential }}
+	s.scope.Go("serve", func(ctx context.Context) error { _ = Serve(ctx, p2p.Conn{Stream: theirs}, h.source); return nil })
+	s.scope.Go("fetch", func(ctx context.Context) error { _ = p.Fetch(ctx, conn); return nil })
 }
 
 // timeUntil returns how long it takes until us holds n bodies, or an hour.
@@ -126,6 +131,21 @@ func TestFailureDeniesRenewalForAMinuteAndNotToEssentialPeers(t *testing.T) {
 			assert.Equal(t, c.asked, asked, name)
 		})
 	}
+}
+
+// A peer could otherwise hold a body behind one of its own, say that it is gone, and begin again.
+func TestBodyThatARenewedRequestLeavesOutIsDeniedRenewal(t *testing.T) {
+	own, body := make([]byte, 100<<10), make([]byte, 1<<20)
+	onStage(t, func(s stage) {
+		us, asked := newShelf(), 0
+		client := us.client(time.Second)
+		s.connect(client, idsOf(own, body), holder{source: newShelf(own), rate: 100 << 10})
+		s.sleep(3 * time.Second)
+		h := holder{source: counted{newShelf(body), &asked}, rate: 100 << 10}
+		s.offer(client, body, h, h, h)
+		assert.Less(t, s.timeUntil(us, 2), bodyLimit)
+		assert.Equal(t, 3, asked)
+	})
 }
 
 func TestExpiredDenialsAreForgotten(t *testing.T) {
