@@ -8,14 +8,9 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-const (
-	// grantedMin is what go-libp2p grants. Our resource manager refuses with a code long before that,
-	// whereas a peer that is granted no stream can only wait.
-	grantedMin = 256
-	// pausedMax is how many streams in each direction a connection's window has room for. It does not
-	// follow a higher StreamsPeerMax, since the resource manager does not count that window.
-	pausedMax = 32
-)
+// pausedMax is how many streams in each direction a connection's window has room for. It does not
+// follow a higher StreamsPeerMax, since the resource manager does not count that window.
+const pausedMax = 32
 
 // limitQUIC gives QUIC the limits of TCP, for the connections that the host dials and for those that
 // it accepts. manager is the *quicreuse.ConnManager, which must have no listener yet.
@@ -42,7 +37,10 @@ func listenerConfig(manager any) *quic.Config {
 }
 
 func setQUICLimits(c *quic.Config, streamsPeerMax int) {
-	c.MaxIncomingStreams = max(2*int64(streamsPeerMax), grantedMin)
+	// The grant is above the resource manager's limit, which refuses with a code, whereas a peer that is granted
+	// no stream can only wait. It is no higher than over TCP, because nothing else counts the peer's streams once we
+	// have reset them: quic-go keeps their unread bytes until the peer confirms the reset.
+	c.MaxIncomingStreams = 2 * int64(streamsPeerMax)
 	c.MaxIncomingUniStreams = -1 // none: nobody would read or reset them, so their bytes would stay
 
 	// Unread bytes of one stream must not hold up another. quic-go renews the connection's window only when

@@ -117,6 +117,16 @@ func TestQUICGrantsAsManyStreamsAsTCP(t *testing.T) {
 	})
 }
 
+// A stream that we have reset keeps its unread bytes until the peer confirms the reset. The resource
+// manager no longer counts it then, so only the grant bounds how many of them a peer can open.
+func TestQUICGrantsNoMoreStreamsThanTCP(t *testing.T) {
+	inEachRole(t, libp2p.HostConfig{}, func(t *testing.T, ctx context.Context, _ *registry.Scope, ours, theirs node) {
+		var conn *quic.Conn
+		require.True(t, theirs.Conns(ctx, ours.Self())[0].As(&conn))
+		require.Equal(t, 64, fill(func(int) (any, error) { return conn.OpenStream() }))
+	})
+}
+
 func TestQUICGrantsNoStreamThatNobodyWouldRead(t *testing.T) {
 	inEachRole(t, libp2p.HostConfig{}, func(t *testing.T, ctx context.Context, _ *registry.Scope, ours, theirs node) {
 		var conn *quic.Conn
