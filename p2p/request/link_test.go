@@ -127,6 +127,18 @@ func TestPeerIsNotBlamedForASlowLink(t *testing.T) {
 	})
 }
 
+// The question fits one frame, whose write takes longer than Within.
+func TestPeerIsNotBlamedWhileItsQuestionIsBeingWritten(t *testing.T) {
+	link := simnet.Config{Latency: trip / 2, BytesPerSecond: 20_000}
+	runErrands(t, link, errandKind(linkBytes, within), func(ctx context.Context, n *errands) {
+		_, err := timed(ctx, n.pair(ctx), errand{Padding: make([]byte, 30_000)})
+		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+		require.NoError(t, env.Sleep(ctx, time.Minute))
+		require.Empty(t, n.failed)
+		require.Equal(t, 1, n.finished)
+	})
+}
+
 func TestPeerThatSendsTooLittleIsBlamed(t *testing.T) {
 	runErrands(t, distant, errandKind(linkBytes, within), func(ctx context.Context, n *errands) {
 		client := n.pair(ctx)

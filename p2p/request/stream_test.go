@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -200,5 +201,42 @@ func TestErrorOfATapEndsTheStream(t *testing.T) {
 		})
 		_, err := timed(ctx, client, errand{})
 		require.ErrorIs(t, err, refused)
+	})
+}
+
+// The limiter holds the tap while a question waits for its token, and the answers need that tap too.
+func TestLimiterOfAServerLetsItsAnswersPassTogether(t *testing.T) {
+	const burst = 20
+	runErrands(t, distant, errandKind(0, within), func(ctx context.Context, n *errands) {
+		limiter := gate.NewLimiter(within/10, burst)
+		limit := middleware.Limit(func(p2p.PeerID) *gate.Limiter { return limiter })
+		client := n.pair(ctx, func(s *mesh.Session) { s.Serve = middleware.Wrap(s.Serve, limit) })
+		answers := 0
+		for range 3 * burst {
+			n.meanwhile(func(ctx context.Context) {
+				if _, err := timed(ctx, client, errand{Delay: trip / 10}); err == nil {
+					answers++
+				}
+			})
+		}
+		require.NoError(t, env.Sleep(ctx, time.Minute))
+		require.Empty(t, n.failed)
+		require.GreaterOrEqual(t, answers, burst)
+	})
+}
+
+func TestPeerIsNotBlamedWhileOurTapHoldsItsQuestion(t *testing.T) {
+	runErrands(t, distant, errandKind(0, within), func(ctx context.Context, n *errands) {
+		slow := middleware.Trace(func(ctx context.Context, m middleware.Message) {
+			if m.Sent {
+				_ = env.Sleep(ctx, 2*within)
+			}
+		})
+		client := n.pair(ctx, func(s *mesh.Session) { s.Start = middleware.Wrap(s.Start, slow) })
+		_, err := timed(ctx, client, errand{Delay: within / 2})
+		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+		require.NoError(t, env.Sleep(ctx, time.Minute))
+		require.Empty(t, n.failed)
+		require.Equal(t, 1, n.finished)
 	})
 }

@@ -27,6 +27,7 @@ type call struct {
 	load     load
 	state    stm.Var[callState]
 	written  stm.Var[time.Time] // zero until the writer has taken the whole question, or the Cancel
+	flushed  stm.Var[time.Time] // zero until the write of that has returned; a tap or a slow link may hold it
 	finished stm.Var[bool]      // its caller has an outcome or has left; the call may still be open
 }
 

@@ -58,12 +58,24 @@ func (c *client) open(tx *stm.Tx, k *call) bool {
 
 func (c *client) openCalls(tx *stm.Tx) int { return c.places.Get(tx).used.calls }
 
-// written notes that the server owes a call its final frame, since the question or a Cancel is out.
+// written notes that the writer has taken the whole question or a Cancel, so that an answer may follow.
 func (c *client) written(tx *stm.Tx, number uint64) {
 	k, _ := c.places.Get(tx).open.Get(number)
 	if k.written.Get(tx).IsZero() {
 		k.written.Set(tx, env.Time(tx))
 	}
+}
+
+// flushed notes that the server owes some calls their final frames, since the write of a batch has returned.
+func (c *client) flushed(ctx context.Context, batch []frame) {
+	update(ctx, func(tx *stm.Tx) {
+		open := c.places.Get(tx).open
+		for _, f := range batch {
+			if k, found := open.Get(f.number); found && f.last && k.flushed.Get(tx).IsZero() {
+				k.flushed.Set(tx, env.Time(tx))
+			}
+		}
+	})
 }
 
 // abandon lets an open call go on without its caller, until its place is needed.

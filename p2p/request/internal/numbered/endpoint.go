@@ -18,7 +18,7 @@ type Endpoint struct {
 	codec Decoders
 	alarm alarm
 	lobby *lobby
-	ended stm.Var[bool] // Run has returned
+	ended stm.Var[bool] // the context of Run has ended
 
 	serving  *tmap.Map[p2p.PeerID, *registry.Scope] // the replies of each peer's latest stream
 	public   *gate.Semaphore                        // the bytes for the calls of public peers

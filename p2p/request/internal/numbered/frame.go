@@ -23,6 +23,7 @@ const (
 	numberBytes = 8
 	sizeBytes   = 4
 	headBytes   = 1 + numberBytes + sizeBytes // the longest, with its tag
+	lengthBytes = 4                           // that table.Frames puts before each frame
 
 	// partBytes is the most of a message that one frame carries. Such a frame fills one write of a p2p.Session.
 	partBytes = 32_000
@@ -35,6 +36,7 @@ type frame struct {
 	size   int    // of the whole question or answer, in its first frame
 	data   []byte // a part of a question or an answer, or the code of a failure
 	text   string // the contents for people; it is not sent
+	last   bool   // of its message; it is not sent either
 }
 
 // Contents returns what a simulation's report shows.

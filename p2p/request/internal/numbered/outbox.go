@@ -37,10 +37,11 @@ func (m *message) frames() int { return max(1, (len(m.body)+partBytes-1)/partByt
 // frame returns the frame with index i.
 func (m *message) frame(number uint64, i int) frame {
 	data := m.body[i*partBytes : min((i+1)*partBytes, len(m.body))]
+	last := i == m.frames()-1
 	if i > 0 {
-		return frame{tag: tagPart, number: number, data: data}
+		return frame{tag: tagPart, number: number, data: data, last: last}
 	}
-	return frame{tag: m.tag, number: number, size: len(m.body), data: data, text: m.text}
+	return frame{tag: m.tag, number: number, size: len(m.body), data: data, text: m.text, last: last}
 }
 
 // turn orders an outbox. Shorter messages go first, so that none waits for a long one. Those of one
@@ -117,20 +118,20 @@ func (o *outbox) drain(ctx context.Context, gone func(*stm.Tx) error, write func
 	return ctx.Err()
 }
 
-// take appends as many frames as fill one write.
+// take appends as many frames as fill one write. A session buffers that much until its Flush.
 func (o *outbox) take(tx *stm.Tx, batch []frame) []frame {
 	waiting := o.waiting.Get(tx)
-	for room := headBytes + partBytes; waiting.Len() > 0; {
+	for room := lengthBytes + headBytes + partBytes; waiting.Len() > 0; {
 		next, m, _ := waiting.First()
 		taken := m.taken.Get(tx)
 		f := m.frame(next.number, taken)
-		room -= headBytes + len(f.data)
+		room -= lengthBytes + headBytes + len(f.data)
 		if room < 0 {
 			break
 		}
 		batch = append(batch, f)
 		m.taken.Set(tx, taken+1)
-		if taken+1 == next.frames {
+		if f.last {
 			waiting = waiting.Delete(next)
 			o.sender.written(tx, next.number)
 		}

@@ -11,10 +11,6 @@ import (
 // Run carries the calls of a node to itself until ctx ends, and then fails all calls. They pass
 // between a client and a server without a stream, so they have the same limits and errors as others.
 func (e *Endpoint) Run(ctx context.Context, ready func()) error {
-	defer update(ctx, func(tx *stm.Tx) {
-		e.ended.Set(tx, true)
-		e.alarm.ring(tx)
-	})
 	c := newClient(e.kind, e.self, e.lobby)
 	s := newServer(e, p2p.Conn{Peer: e.self, Essential: func(context.Context) bool { return true }})
 	update(ctx, func(tx *stm.Tx) {
@@ -23,6 +19,10 @@ func (e *Endpoint) Run(ctx context.Context, ready func()) error {
 	})
 	ready()
 	return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
+		defer update(ctx, func(tx *stm.Tx) { // before the scope waits for its replies, which may wait for calls
+			e.ended.Set(tx, true)
+			e.alarm.ring(tx)
+		})
 		s.replies = scope
 		scope.Go("alarm", func(ctx context.Context) error { return e.alarm.run(ctx, e.kind.Within/2) })
 		scope.Go("answers", func(ctx context.Context) error { return deliver(ctx, s.out, c.receive) })

@@ -66,8 +66,8 @@ func (c *client) timeLeft(tx *stm.Tx) time.Duration {
 	tx.Check(open.Len() > 0)
 	var owed time.Duration
 	for _, k := range open.All() {
-		if written := k.written.Get(tx); !written.IsZero() {
-			owed = max(owed, now.Sub(written))
+		if flushed := k.flushed.Get(tx); !flushed.IsZero() {
+			owed = max(owed, now.Sub(flushed))
 		}
 	}
 	return c.kind.Within - min(owed, now.Sub(c.heard.Get(tx)))

@@ -23,6 +23,7 @@ func (e *Endpoint) Start(ctx context.Context, conn p2p.Conn) error {
 	defer update(ctx, func(tx *stm.Tx) { c.end(tx, ended) })
 	w := newWire(e.kind, table.Initiator, conn)
 	w.out = c.out
+	w.flushed = func(batch []frame) { c.flushed(ctx, batch) }
 	w.receive = func(f *frame) error { return c.receive(ctx, f) }
 	w.watch = func(ctx context.Context) error { return c.watch(ctx, w) }
 	err := w.run(ctx)

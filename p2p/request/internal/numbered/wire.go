@@ -21,6 +21,7 @@ type wire struct {
 	tap     *tap
 	out     *outbox
 	receive func(*frame) error          // takes the peer's frames
+	flushed func([]frame)               // is told of ours after their write; it may be nil
 	watch   func(context.Context) error // runs beside the reader and the writer
 }
 
@@ -64,16 +65,29 @@ func cause(err error) error {
 }
 
 func (w *wire) write(ctx context.Context) error {
-	s := p2p.NewSession(ctx, w.ours, w.role, w.tap.sending(ctx, w.conn))
+	s := p2p.NewSession(ctx, w.ours, w.role, w.tap.sending(w.conn))
 	defer w.close(s)
 	return w.out.drain(ctx, w.conn.Stream.Gone, func(batch []frame) error {
-		for i := range batch {
-			if err := s.Send(&batch[i]); err != nil {
-				return err
-			}
+		if err := w.tap.hold(ctx, batch, func() error { return send(s, batch) }); err != nil {
+			return err
 		}
-		return s.Flush()
+		if err := s.Flush(); err != nil {
+			return err
+		}
+		if w.flushed != nil {
+			w.flushed(batch)
+		}
+		return nil
 	})
+}
+
+func send(s *p2p.Session, batch []frame) error {
+	for i := range batch {
+		if err := s.Send(&batch[i]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (w *wire) read(ctx context.Context) error {
