@@ -111,6 +111,18 @@ func TestSmallCallOvertakesALargeOne(t *testing.T) {
 	}
 }
 
+// The short calls alone would fill the link.
+func TestShortCallsStarveNoLongOne(t *testing.T) {
+	runErrands(t, slowLink, errandKind(linkBytes, 5*time.Second), func(ctx context.Context, n *errands) {
+		client := n.pair(ctx)
+		short := n.repeat(client, 8, errand{Bytes: 10_000})
+		long := n.repeat(client, 1, errand{Bytes: 33_000})
+		require.NoError(t, env.Sleep(ctx, 2*time.Minute))
+		require.Greater(t, *long, *short/8/2, "its caller gets over half as many answers as each other one")
+		require.Empty(t, n.failed)
+	})
+}
+
 func TestPeerIsNotBlamedForASlowLink(t *testing.T) {
 	runErrands(t, slowLink, errandKind(8*linkBytes, within), func(ctx context.Context, n *errands) {
 		client := n.pair(ctx)

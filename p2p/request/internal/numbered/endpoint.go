@@ -22,6 +22,7 @@ type Endpoint struct {
 
 	serving  *tmap.Map[p2p.PeerID, *registry.Scope] // the replies of each peer's latest stream
 	public   *gate.Semaphore                        // the bytes for the calls of public peers
+	arriving *gate.Semaphore                        // the bytes for their unfinished questions
 	retainer retainer                               // nil if the network retains nobody
 }
 
@@ -30,6 +31,7 @@ func New(kind Kind, network p2p.Network, reply Reply, codec Decoders) *Endpoint 
 	e := &Endpoint{kind: kind, self: network.Self(), reply: reply, codec: codec, lobby: newLobby()}
 	e.serving = tmap.New[p2p.PeerID, *registry.Scope]().Label("request.serving")
 	e.public = gate.NewSemaphore(publicBytesMax).Label("request.public")
+	e.arriving = gate.NewSemaphore(arrivingBytesMax).Label("request.arriving")
 	e.retainer, _ = network.(retainer)
 	return e
 }

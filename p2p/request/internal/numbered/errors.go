@@ -44,7 +44,7 @@ func (k Kind) errorOf(c code) error {
 	case codeUndecodable:
 		return fmt.Errorf("%w: it cannot decode the question, whose type differs or whose value chain.Unmarshal refuses", k.Errors.ReplyFailed)
 	case codeBusy:
-		return fmt.Errorf("%w: their limit is %d bytes", k.Errors.Busy, publicBytesMax)
+		return fmt.Errorf("%w: their limits are %d bytes, and %d for unfinished questions", k.Errors.Busy, publicBytesMax, arrivingBytesMax)
 	case codeCancelled:
 		return errors.New("the peer has given up the call")
 	}

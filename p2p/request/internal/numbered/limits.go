@@ -19,8 +19,9 @@ const (
 
 // These limits are a server's own.
 const (
-	publicBytesMax = 256 << 20 // of the calls of all public peers together
-	taskBytes      = 16 << 10  // is added for each such call, so that their number is bounded too
+	publicBytesMax   = 256 << 20 // of the calls of all public peers together, once their questions are whole
+	taskBytes        = 16 << 10  // is added for each such call, so that their number is bounded too
+	arrivingBytesMax = 128 << 20 // of the parts of their unfinished questions
 )
 
 // replyTime is how long the context of a reply lasts. The rest of Within lets the answer travel.

@@ -38,7 +38,7 @@ func TestSlowClientHoldsItsBytesOnlyWhileACallerCanWait(t *testing.T) {
 	onPipe(t, (*Endpoint).Serve, func(ctx context.Context, p *pipe) {
 		p.send(unfinished(1), frame{tag: tagQuestion, number: 2})
 		require.NoError(t, env.Sleep(ctx, 2*testKind.Within-1))
-		require.Equal(t, testKind.QuestionBytes+testKind.AnswerBytes+taskBytes+testKind.AnswerBytes/2, p.reserved(ctx))
+		require.Equal(t, partBytes+testKind.AnswerBytes/2, p.reserved(ctx))
 		require.NoError(t, env.Sleep(ctx, testKind.Within))
 		require.Zero(t, p.reserved(ctx))
 		p.send(frame{tag: tagPart, number: 1, data: make([]byte, partBytes)})
@@ -48,6 +48,48 @@ func TestSlowClientHoldsItsBytesOnlyWhileACallerCanWait(t *testing.T) {
 		require.NoError(t, env.Sleep(ctx, 2*time.Minute))
 		require.Len(t, p.reported, 1)
 		require.Equal(t, p2p.Stalled, p.reported[0].Kind)
+	})
+}
+
+// sendQuestion sends a whole question of several parts.
+func sendQuestion(p *pipe, number uint64, parts int) {
+	p.send(frame{tag: tagQuestion, number: number, size: parts * partBytes, data: make([]byte, partBytes)})
+	for range parts - 1 {
+		p.send(frame{tag: tagPart, number: number, data: make([]byte, partBytes)})
+	}
+}
+
+func TestUnfinishedQuestionsTakeNoRoomFromWholeOnes(t *testing.T) {
+	onPipe(t, (*Endpoint).Serve, func(ctx context.Context, p *pipe) {
+		e := p.endpoint
+		const spare = 2 * partBytes
+		require.NoError(t, e.arriving.Acquire(ctx, arrivingBytesMax-spare)) // as other peers would
+		held := func() (arriving, whole int) {
+			require.NoError(t, env.Sleep(ctx, time.Microsecond))
+			arriving, _ = stm.Query(ctx, e.arriving.Free)
+			whole, _ = stm.Query(ctx, e.public.Free)
+			return spare - arriving, publicBytesMax - whole
+		}
+
+		sendQuestion(p, 1, 3)
+		arriving, whole := held()
+		require.Zero(t, arriving, "a whole question leaves that room")
+		running := 3*partBytes + testKind.AnswerBytes + taskBytes
+		require.Equal(t, running, whole)
+
+		p.send(unfinished(2), unfinished(3), unfinished(4))
+		arriving, whole = held()
+		require.Equal(t, spare, arriving, "only what has arrived counts, and the last is turned away")
+		require.Equal(t, running, whole)
+
+		p.send(frame{tag: tagQuestion, number: 5})
+		_, whole = held()
+		require.Equal(t, running+testKind.AnswerBytes+taskBytes, whole, "a short question needs none of that room")
+
+		p.send(frame{tag: tagPart, number: 2, data: make([]byte, partBytes)})
+		arriving, _ = held()
+		require.Equal(t, partBytes, arriving, "a question whose part finds no room gives up its earlier ones")
+		require.Empty(t, p.reported)
 	})
 }
 

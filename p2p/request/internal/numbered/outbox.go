@@ -45,7 +45,8 @@ func (m *message) frame(number uint64, i int) frame {
 }
 
 // turn orders an outbox. Shorter messages go first, so that none waits for a long one. Those of one
-// length go one after the other, since sharing a slow link would make them all late.
+// length go one after the other, since sharing a slow link would make them all late. Every other write
+// begins with the oldest call's message instead, or short ones that fill the link would starve it.
 type turn struct {
 	frames int
 	number uint64
@@ -86,7 +87,7 @@ func (o *outbox) remove(tx *stm.Tx, number uint64, m *message) {
 // once gone returns an error, so that questions can wait for another stream.
 func (o *outbox) drain(ctx context.Context, gone func(*stm.Tx) error, write func([]frame) error) error {
 	var batch []frame
-	yielded := false
+	yielded, oldestFirst := false, false
 	take := func(tx *stm.Tx) ([]frame, error) {
 		waiting := o.waiting.Get(tx).Len()
 		if waiting == 0 {
@@ -95,7 +96,7 @@ func (o *outbox) drain(ctx context.Context, gone func(*stm.Tx) error, write func
 		if !yielded && waiting < o.sender.openCalls(tx) {
 			return batch, nil
 		}
-		return o.take(tx, batch), gone(tx)
+		return o.take(tx, batch, oldestFirst), gone(tx)
 	}
 	for ctx.Err() == nil {
 		taken, err := stm.Atomically(ctx, take)
@@ -113,16 +114,19 @@ func (o *outbox) drain(ctx context.Context, gone func(*stm.Tx) error, write func
 			return err
 		}
 		clear(taken) // an idle stream keeps no message alive
-		batch = taken[:0]
+		batch, oldestFirst = taken[:0], !oldestFirst
 	}
 	return ctx.Err()
 }
 
 // take appends as many frames as fill one write. A session buffers that much until its Flush.
-func (o *outbox) take(tx *stm.Tx, batch []frame) []frame {
+func (o *outbox) take(tx *stm.Tx, batch []frame, oldestFirst bool) []frame {
 	waiting := o.waiting.Get(tx)
 	for room := lengthBytes + headBytes + partBytes; waiting.Len() > 0; {
 		next, m, _ := waiting.First()
+		if oldestFirst && len(batch) == 0 {
+			next, m = oldestOf(waiting)
+		}
 		taken := m.taken.Get(tx)
 		f := m.frame(next.number, taken)
 		room -= lengthBytes + headBytes + len(f.data)
@@ -138,4 +142,15 @@ func (o *outbox) take(tx *stm.Tx, batch []frame) []frame {
 	}
 	o.waiting.Set(tx, waiting)
 	return batch
+}
+
+// oldestOf returns the message with the lowest number.
+func oldestOf(waiting persist.Sorted[turn, *message]) (oldest turn, m *message) {
+	oldest, m, _ = waiting.First()
+	for t, longer := range waiting.From(turn{frames: oldest.frames + 1}) {
+		if t.number < oldest.number {
+			oldest, m = t, longer
+		}
+	}
+	return oldest, m
 }

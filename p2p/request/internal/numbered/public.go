@@ -18,13 +18,32 @@ func (s *server) isPublic(ctx context.Context) bool {
 	return !retained && !s.conn.IsEssential(ctx)
 }
 
-// reserve takes a call's share of the bytes for public peers, and returns how many that is. The reader
-// waits here, so each peer has one question in the line, and a greedy one gets no more turns than others.
-func (s *server) reserve(ctx context.Context, l load) (reserved int, granted bool) {
-	if !s.isPublic(ctx) {
+// keep stores an unfinished question, whose latest part is new, or fails its call if there is no room.
+//
+// Such parts have a limit of their own, and only those count that have arrived. Otherwise a few peers
+// could take the room of all replies, by announcing large questions and never finishing them. It does not
+// wait, since the waits of many parts could add up to Kind.Within.
+func (s *server) keep(tx *stm.Tx, k *served, question *assembly) {
+	state := k.state.Get(tx)
+	if k.public {
+		if !s.endpoint.arriving.TryAcquire(tx, len(question.part)) {
+			s.finish(tx, k, failure(codeBusy))
+			return
+		}
+		state.arrived += len(question.part)
+	}
+	state.question = question
+	k.state.Set(tx, state)
+}
+
+// reserve takes the share of a call whose question is whole from the bytes for public peers, and returns
+// how many that is. The reader waits here, so each peer has one question in the line, and a greedy one
+// gets no more turns than others.
+func (s *server) reserve(ctx context.Context, k *served) (reserved int, granted bool) {
+	if !k.public {
 		return 0, true
 	}
-	public, bytes := s.endpoint.public, int(l.bytes)+taskBytes
+	public, bytes := s.endpoint.public, int(k.load.bytes)+taskBytes
 	free, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return public.TryAcquire(tx, bytes) }) // it does not wait
 	if free {
 		return bytes, true

@@ -31,14 +31,16 @@ type servedCalls struct {
 type served struct {
 	number uint64
 	load   load
+	public bool // its peer is neither dialled nor retained
 	began  time.Time
 	stop   func() // cancels the reply; only the reader uses it
 	state  stm.Var[servedState]
 }
 
 type servedState struct {
-	question *assembly // nil once it has arrived, or is given up
+	question *assembly // nil once the reply starts, or the call is given up
 	final    *message  // nil until the call has its answer or failure
+	arrived  int       // of the bytes for unfinished questions
 	reserved int       // of the bytes for public peers
 }
 
@@ -79,29 +81,45 @@ func (s *server) open(ctx context.Context, f *frame) error {
 	if err != nil {
 		return err
 	}
-	k := &served{number: f.number, load: kind.loadOf(f.size), began: env.Now(ctx)}
-	reserved, granted := s.reserve(ctx, k.load)
-	state := servedState{reserved: reserved}
-	if !question.whole() {
-		state.question = question
+	k := &served{number: f.number, load: kind.loadOf(f.size), public: s.isPublic(ctx), began: env.Now(ctx)}
+	if question.whole() {
+		return s.begin(ctx, k, question)
 	}
-	k.state.Init(state)
-	err = stm.Do(ctx, func(tx *stm.Tx) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error {
 		if err := s.admit(tx, k); err != nil {
 			return err
 		}
-		if !granted {
-			s.finish(tx, k, failure(codeBusy))
-		}
+		s.keep(tx, k, question)
 		return nil
 	})
-	if err != nil {
+}
+
+// begin starts the reply to a whole question, or fails its call if there is no room.
+func (s *server) begin(ctx context.Context, k *served, question *assembly) error {
+	reserved, granted := s.reserve(ctx, k)
+	starts, err := stm.Atomically(ctx, func(tx *stm.Tx) (bool, error) {
+		if question.before == nil { // it came in one frame, and has no place yet
+			if err := s.admit(tx, k); err != nil {
+				return false, err
+			}
+		}
+		state := k.state.Get(tx)
+		if state.final != nil { // the sweep has dropped the call while it waited for room
+			return false, nil
+		}
+		if !granted {
+			s.finish(tx, k, failure(codeBusy))
+			return false, nil
+		}
+		s.endpoint.arriving.Release(tx, state.arrived)
+		k.state.Set(tx, servedState{reserved: reserved})
+		return true, nil
+	})
+	if !starts {
 		update(ctx, func(tx *stm.Tx) { s.endpoint.public.Release(tx, reserved) })
 		return err
 	}
-	if granted && question.whole() {
-		s.startReply(ctx, k, question)
-	}
+	s.startReply(ctx, k, question)
 	return nil
 }
 
@@ -122,24 +140,22 @@ func (s *server) admit(tx *stm.Tx, k *served) error {
 
 // extend adds a part to a question, and starts the reply after the last.
 func (s *server) extend(ctx context.Context, k *served, f *frame) error {
-	whole, err := stm.Atomically(ctx, func(tx *stm.Tx) (whole *assembly, err error) {
+	whole, err := stm.Atomically(ctx, func(tx *stm.Tx) (*assembly, error) {
 		state := k.state.Get(tx)
 		if state.final != nil { // the client does not know yet that the call has failed
 			return nil, nil
 		}
-		if state.question, err = state.question.with(f); err != nil {
-			return nil, err
+		question, err := state.question.with(f)
+		if err != nil || question.whole() {
+			return question, err
 		}
-		if state.question.whole() {
-			whole, state.question = state.question, nil
-		}
-		k.state.Set(tx, state)
-		return whole, nil
+		s.keep(tx, k, question)
+		return nil, nil
 	})
-	if whole != nil {
-		s.startReply(ctx, k, whole)
+	if whole == nil {
+		return err
 	}
-	return err
+	return s.begin(ctx, k, whole)
 }
 
 // finish queues a call's final message, in place of its question or an earlier such message.
@@ -153,6 +169,7 @@ func (s *server) finish(tx *stm.Tx, k *served, final *message) {
 		kept = min(state.reserved, len(final.body))
 	}
 	s.endpoint.public.Release(tx, state.reserved-kept)
+	s.endpoint.arriving.Release(tx, state.arrived)
 	k.state.Set(tx, servedState{final: final, reserved: kept})
 	final.claim(tx)
 	s.out.put(tx, k.number, final)
@@ -178,7 +195,9 @@ func (s *server) written(tx *stm.Tx, number uint64) {
 	if !found { // it is Ready
 		return
 	}
-	s.endpoint.public.Release(tx, k.state.Get(tx).reserved)
+	state := k.state.Get(tx)
+	s.endpoint.public.Release(tx, state.reserved)
+	s.endpoint.arriving.Release(tx, state.arrived)
 	calls.open = calls.open.Delete(number)
 	calls.used = calls.used.minus(k.load)
 	s.calls.Set(tx, calls)
