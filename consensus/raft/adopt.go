@@ -72,7 +72,7 @@ func recordServers(ctx context.Context, w rule.Wiring, servers Servers) error {
 	var refusal error
 	t := replicaTable(Options{Servers: servers})
 	t.Rules = []rule.Rule[*server]{rule.Upon("host: adopt the store", func(tx *rule.Tx, s *server) bool {
-		return !s.started.Get(tx)
+		return tx.Given("after a start", !s.started.Get(tx))
 	}, func(tx *rule.Tx, s *server) {
 		s.started.Set(tx, true)
 		if refusal = s.checkStore(tx); refusal == nil {
