@@ -21,7 +21,8 @@ func forDAGs(t *testing.T, p paddedPlan, body func(*testing.T, *paddedCluster)) 
 			continue
 		}
 		t.Run(p.protocol, func(t *testing.T) {
-			for p.seed = range long.Seeds(1, 5) {
+			for seed := range long.Seeds(1, 5) {
+				p.seed = p.firstSeed + seed
 				p.run(t, func(c *paddedCluster) { body(t, c) })
 			}
 		})

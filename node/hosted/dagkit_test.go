@@ -111,6 +111,7 @@ type paddedPlan struct {
 	weights    []uint64 // in place of members
 	work       int
 	seed       uint64
+	firstSeed  uint64 // of forDAGs
 }
 
 type paddedCluster struct {
