@@ -88,7 +88,7 @@ func (nc *networkClock) self() (key sign.PublicKey) {
 
 // PeerClocks returns how far the clock of each connected validator is ahead of this node's, in
 // ascending order. It needs Engine.NetworkTime.
-func (t *Tree) PeerClocks(tx *stm.Tx) []time.Duration { return t.parts.clock.peerClocks(tx) }
+func (t *Tree) PeerClocks(tx *stm.Tx) []time.Duration { return partsOf(t).clock.peerClocks(tx) }
 
 func (nc *networkClock) peerClocks(tx *stm.Tx) (offsets []time.Duration) {
 	readings := nc.clocks.Get(tx)

@@ -26,7 +26,7 @@ const (
 // it too, unless this validator has been making the chain alone. Without Engine.NetworkTime
 // the result is always true.
 func (t *Tree) TimeTrusted(tx *stm.Tx, offset time.Duration) bool {
-	if t.parts.clock.trusts(tx, offset) {
+	if partsOf(t).clock.trusts(tx, offset) {
 		return true
 	}
 	tx.WakeAt(env.Time(tx).Add(clockRecheck))

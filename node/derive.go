@@ -23,7 +23,7 @@ type Proposable struct {
 // Proposable returns the best pending transactions, in an order that is valid on the tip, and
 // Config.BodyBytesMax.
 func (t *Tree) Proposable(ctx context.Context) (txs []Proposable, room int, _ error) {
-	return t.parts.proposer.proposable(ctx)
+	return partsOf(t).proposer.proposable(ctx)
 }
 
 // Derive returns the child of the tip that holds these transactions, and adds it. It leaves out
@@ -31,7 +31,7 @@ func (t *Tree) Proposable(ctx context.Context) (txs []Proposable, room int, _ er
 // with this tip derive the same block, whatever their pools and options. The error is [ErrNotNext]
 // unless the slot is after the tip's. A node with a key counts the block as forged.
 func (t *Tree) Derive(ctx context.Context, slot chain.Slot, txs [][]byte) (chain.Block, error) {
-	return t.parts.proposer.derive(ctx, slot, txs)
+	return partsOf(t).proposer.derive(ctx, slot, txs)
 }
 
 func (pr *proposer) proposable(ctx context.Context) (txs []Proposable, room int, _ error) {

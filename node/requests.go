@@ -14,30 +14,30 @@ import (
 // NextTransactions returns the first transactions of a block that this node would make now, at most count.
 // It has the ledger make that block's body, which may cost as much as executing it.
 func (t *Tree) NextTransactions(ctx context.Context, count int) ([]host.Request, error) {
-	return t.parts.proposer.nextTransactions(ctx, count)
+	return partsOf(t).proposer.nextTransactions(ctx, count)
 }
 
 // CandidateTransactions is a cheap estimate of NextTransactions, which counts only bytes. The ledger's
 // Body may leave some of them out, for a limit of its own or because they are not due.
 func (t *Tree) CandidateTransactions(ctx context.Context, count int) ([]host.Request, error) {
-	return t.parts.proposer.candidateTransactions(ctx, count)
+	return partsOf(t).proposer.candidateTransactions(ctx, count)
 }
 
 // OfferTransaction adds a transaction that has come through the engine to a lane of the mempool.
 // The errors are those of mempool.Lane.Offer.
 func (t *Tree) OfferTransaction(ctx context.Context, lane string, raw []byte) error {
-	return t.parts.proposer.offerTransaction(ctx, lane, raw)
+	return partsOf(t).proposer.offerTransaction(ctx, lane, raw)
 }
 
 // PendingTransactions returns a snapshot of the mempool, as IDs and bytes that must not be changed.
 // Iterate over it outside of tx.
 func (t *Tree) PendingTransactions(tx *stm.Tx) iter.Seq2[chain.Hash, []byte] {
-	return t.parts.proposer.pendingTransactions(tx)
+	return partsOf(t).proposer.pendingTransactions(tx)
 }
 
 // BlockTransactions returns the transactions that the ledger finds in a block.
 func (t *Tree) BlockTransactions(b chain.Block) ([][]byte, error) {
-	return t.parts.proposer.blockTransactions(b)
+	return partsOf(t).proposer.blockTransactions(b)
 }
 
 func (pr *proposer) pendingTransactions(tx *stm.Tx) iter.Seq2[chain.Hash, []byte] {
