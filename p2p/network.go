@@ -30,6 +30,10 @@ type Network interface {
 	// Disconnect closes the connection, if any; every stream of it is then gone at both ends. It does not block.
 	// A transport that shares its connections with other protocols resets only its own streams.
 	Disconnect(peer PeerID, code Code)
+	// Transport returns the network beneath all wrappers. A transport returns itself, and a wrapper
+	// inherits the method from the network that it embeds. Nodes look there for the transport's guards,
+	// such as the places that it keeps for needed peers, so a wrapper loses none of them.
+	Transport() Network
 }
 
 // Incoming is a stream that a peer has opened.

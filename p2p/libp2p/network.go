@@ -139,6 +139,9 @@ func (n *Network) shutdown() {
 // Self is the host's peer id.
 func (n *Network) Self() p2p.PeerID { return p2p.PeerID(n.host.ID().String()) }
 
+// Transport implements p2p.Network.
+func (n *Network) Transport() p2p.Network { return n }
+
 // Connected is every peer with a living connection, in the order of their identifiers.
 func (n *Network) Connected(tx *stm.Tx) []p2p.PeerID {
 	var peers []p2p.PeerID

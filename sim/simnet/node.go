@@ -53,6 +53,9 @@ var (
 // Self implements p2p.Network.
 func (n *Node) Self() p2p.PeerID { return n.self }
 
+// Transport implements p2p.Network.
+func (n *Node) Transport() p2p.Network { return n }
+
 // Addrs are the addresses under which others reach the node.
 func (n *Node) Addrs() []string { return []string{string(n.id)} }
 
