@@ -24,9 +24,10 @@ type Chain[S any] struct{ db erasedChain }
 // Config.States) it does so only for the blocks after the newest usable snapshot.
 //
 // It returns an error that names an invalid field of cfg, a *disk.CorruptError that names the damaged
-// part of the store, [ErrRejected] if the ledger refuses intact stored data, or the error of the store
-// or of ctx. A damaged store is left unchanged. If the store fails to read a snapshot, Open tries an
-// older one, and the one that it could not read stays until the next snapshot is written.
+// part of the store, disk.ErrGenesis for the store of another network, [ErrRejected] if the ledger refuses
+// intact stored data, or the error of the store or of ctx. A damaged store is left unchanged. If the store or
+// Config.States fails to read a snapshot, Open tries an older one, and the one that it could not read stays
+// until the next snapshot is written.
 func Open[S any](ctx context.Context, s *registry.Scope, cfg Config[S]) (*Chain[S], error) {
 	db, err := openErased(ctx, s, eraseConfig(cfg))
 	if db == nil {
@@ -66,7 +67,7 @@ func Jump[S any](ctx context.Context, cfg Config[S], s chain.Snapshot) error {
 // Jump replaces the whole chain by a snapshot, in one durable batch. The snapshot's block must be
 // higher than the finalized block, or else the error is [ErrConflict]. As for [Begin], the caller must
 // know that the snapshot's block is final. Followers lose their place in the old chain: see
-// [Follower.Pruned].
+// [ErrPruned].
 //
 // After an *InvalidError or ErrConflict the chain is unchanged. After any other error, or a crash,
 // pass the same snapshot to the function [Jump] before the next [Open]. That is necessary because
@@ -218,7 +219,7 @@ func (c *Chain[S]) At(ctx context.Context, n chain.BlockNo) (*chain.Header, erro
 //
 //   - ErrNotFound before any block: no known chain leads from the first point to the second;
 //   - ErrNotFound later: a block was pruned meanwhile, or rolled back without room in the volatile part;
-//   - ErrLimit: the range has more than Config.RangeMax blocks;
+//   - ErrLimit: the range has more than 256 blocks;
 //   - the error of ctx or of the store, or a *disk.CorruptError.
 func (c *Chain[S]) Range(ctx context.Context, from, to chain.Point) iter.Seq2[chain.Block, error] {
 	return c.db.Range(ctx, from, to)

@@ -79,10 +79,10 @@ func begins(t *testing.T, ctx context.Context, c *Chain[tallied], blocks []chain
 	require.NoError(t, err)
 	defer f.Close(ctx)
 	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
-		step, ok := f.Next(tx)
-		require.True(t, ok)
+		step, err := f.Next(tx)
+		require.NoError(t, err)
 		require.Equal(t, blocks[40].Point(), step.To)
-		_, ok = f.Intersect(tx, []chain.Point{genesis.Point, blocks[3].Point()})
+		_, ok := f.Intersect(tx, []chain.Point{genesis.Point, blocks[3].Point()})
 		require.False(t, ok)
 		_, ok = f.Intersect(tx, []chain.Point{blocks[3].Point(), blocks[39].Point()})
 		require.True(t, ok)

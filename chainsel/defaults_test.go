@@ -45,7 +45,7 @@ func TestDefaultsAreThoseDocumented(t *testing.T) {
 	want := cfg
 	want.Order, want.Durability, want.SnapshotEvery = Longest{}, store.Durable, 1000
 	want.QueueMax, want.VolatileMax, want.VolatileBytesMax = 512, 8192, 24<<20
-	want.InvalidMax, want.FollowersMax, want.RangeMax, want.LogMax = 1024, 1<<20, 256, 64
+	want.InvalidMax, want.FollowersMax, want.LogMax = 1024, 1<<20, 64
 	require.NoError(t, cfg.complete())
 	require.Equal(t, want, cfg)
 

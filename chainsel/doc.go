@@ -27,7 +27,8 @@
 // stored after an older snapshot, once; headers that Open reads for that are checked for their links alone.
 //
 // With Config.States the ledger saves its own states, and a snapshot is a manifest of 0 bytes. With
-// Config.Retain old blocks are deleted, up to the older snapshot; [Chain.Base] is the oldest left.
+// Config.Retain old blocks are deleted, up to the older snapshot; [Chain.Base] is the oldest left. A chain without its first blocks
+// decodes each new snapshot before it relies on it. If that fails, it traces an error, and keeps the older snapshots and the blocks after them.
 //
 // With Config.ExternalFinality votes have the last word. [Chain.Prefer] selects any valid branch,
 // [Chain.Finalize] forbids the rollback of a block, and the chain stops growing K blocks above that one.
@@ -74,7 +75,7 @@
 // of the fork's blocks; no flood takes away what is selected.
 //
 // In memory: K headers and states and as much again to grow into; the volatile part and the queue, their bytes and 1 KiB for each block; 512 bytes for
-// an invalid block; for a follower the headers of the selection it saw last; and a state that is being written. Open replays K + SnapshotEvery blocks or a few more, or, without a codec, the whole chain. What lies before the
+// an invalid block; for a follower the headers of the selection it saw last; and a state that is being written, with its decoded copy if it is read back. Open replays K + SnapshotEvery blocks or a few more, or, without a codec, the whole chain. What lies before the
 // snapshot it used is checked when it is read.
 //
 // # Stored form

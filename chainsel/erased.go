@@ -102,7 +102,7 @@ func eraseConfig[S any](c Config[S]) Config[any] {
 		OfferOldStates: c.OfferOldStates,
 		SnapshotEvery:  c.SnapshotEvery, SnapshotAtEnd: c.SnapshotAtEnd, QueueMax: c.QueueMax,
 		VolatileMax: c.VolatileMax, VolatileBytesMax: c.VolatileBytesMax, StagedBytesMax: c.StagedBytesMax, InvalidMax: c.InvalidMax,
-		FollowersMax: c.FollowersMax, RangeMax: c.RangeMax, LogMax: c.LogMax, Tracer: c.Tracer,
+		FollowersMax: c.FollowersMax, LogMax: c.LogMax, Tracer: c.Tracer,
 	}
 	if l := c.Ledger; l != nil {
 		e.Ledger = erasedLedger(func(s any, b chain.Block) (any, error) { return l.Apply(erase.To[S](s), b) })

@@ -9,10 +9,12 @@ import (
 
 // Errors of this package; wrapped with more.
 var (
-	ErrClosed   = errors.New("chainsel: closed")        // the selection task has ended
+	ErrClosed   = errors.New("chainsel: closed")        // the selection task has ended, or the follower
 	ErrNotFound = errors.New("chainsel: not found")     // no such block, or no longer
-	ErrLimit    = errors.New("chainsel: over a limit")  // FollowersMax or RangeMax
+	ErrLimit    = errors.New("chainsel: over a limit")  // FollowersMax, or the length of a range
 	ErrInvalid  = errors.New("chainsel: invalid block") // an *InvalidError
+
+	ErrPruned = errors.New("chainsel: the follower's position has been pruned")
 )
 
 // InvalidError says which block is not valid, and why. It unwraps to [ErrInvalid] and to the reason.

@@ -68,7 +68,7 @@ type Event struct {
 	Move     Switch
 	Adoption time.Duration `log:",omitempty" help:"From when a block was handed in until it was selected, and as durable as configured."` // of a move: its newest block's
 	Why      string        // of Switched, NotBetter and refusals: the reason
-	Snapshot string        // "written", "used" by Open, "unusable" to Open (with Err), or empty
+	Snapshot string        // "written", "used" by Open, "unusable" to Open or when it was written (with Err), or empty
 	Err      error         // of Invalid, and of an unusable snapshot
 }
 

@@ -16,9 +16,8 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// A consumer of a chain with Config.Retain asks Pruned before it waits, or it could wait for ever.
-func ExampleFollower_Pruned() {
-	errPruned := errors.New("the follower's position has been pruned")
+// A consumer that falls behind Config.Retain gets ErrPruned.
+func ExampleFollower_Next_pruned() {
 	config := chainsel.Config[string]{
 		Genesis: root, K: 2, Ledger: story{}, Store: store.NewMemory(), Retain: 10, SnapshotEvery: 5,
 		Encode: func(s string) iter.Seq[[]byte] { return slices.Values([][]byte{[]byte(s)}) },
@@ -45,19 +44,13 @@ func ExampleFollower_Pruned() {
 			tip = b.Header.Tip()
 		}
 
-		_, err = stm.Atomically(ctx, func(tx *stm.Tx) (chain.Step, error) {
-			if f.Pruned(tx) {
-				return chain.Step{}, errPruned // start again from a state, and move the follower there with Intersect
-			}
-			step, ok := f.Next(tx)
-			tx.Check(ok)
-			return step, nil
-		})
-		fmt.Println(err)
+		if _, err = stm.Atomically(ctx, f.Next); errors.Is(err, chainsel.ErrPruned) {
+			fmt.Println("start again from a state, and move the follower there with Intersect")
+		}
 		return nil
 	}
 	if err := sim.Run(1, func(ctx context.Context) error { return registry.Run(ctx, consume) }).Err; err != nil {
 		fmt.Println(err)
 	}
-	// Output: the follower's position has been pruned
+	// Output: start again from a state, and move the follower there with Intersect
 }

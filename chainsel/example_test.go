@@ -102,15 +102,17 @@ func ExampleFollower() {
 		defer f.Close(ctx)
 		follow := func() error {
 			for {
-				var step chain.Step
-				more := false
-				if err := stm.Do(ctx, func(tx *stm.Tx) error { step, more = f.Next(tx); return nil }); err != nil || !more {
+				step, err := stm.Atomically(ctx, f.Next) // it waits while the follower is at the tip
+				if err != nil {
 					return err
 				}
 				if step.Header == nil {
 					fmt.Println("back to slot", step.To.Slot)
 				} else {
 					fmt.Println("block", step.Header.BlockNo())
+				}
+				if step.To == step.Tip.Point {
+					return nil
 				}
 			}
 		}

@@ -48,10 +48,7 @@ func TestHeadersReplacedUnderAnOpenChainAreNotServed(t *testing.T) {
 	require.ErrorIs(t, err, disk.ErrCorrupt)
 	f, err := c.NewFollower(ctx)
 	require.NoError(t, err)
-	require.False(t, query(ctx, func(tx *stm.Tx) bool {
-		_, ok := f.Next(tx)
-		return ok
-	}))
+	require.ErrorIs(t, stepError(ctx, f), disk.ErrCorrupt)
 	require.ErrorIs(t, c.failed.Load(ctx), disk.ErrCorrupt)
 }
 

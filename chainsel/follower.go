@@ -50,7 +50,7 @@ func (c *database[S]) NewFollower(ctx context.Context) (*Follower, error) {
 	})
 }
 
-// Close ends the follower; its Next and Intersect find nothing from then on. Closing again does nothing.
+// Close ends the follower; from then on Next returns ErrClosed, and Intersect finds nothing. Closing again does nothing.
 func (f *Follower) Close(ctx context.Context) error {
 	return stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error {
 		if at := f.at.Get(tx); !at.closed {
@@ -83,17 +83,22 @@ func (f *Follower) Intersect(tx *stm.Tx, points []chain.Point) (chain.Point, boo
 	return chain.Point{}, false
 }
 
-// Next is the next step towards the selection, or false if the follower is at its end: wait with Check. What is older than the selection's
-// fragment is read from the store in the transaction: it never changes, so that is as good as a constant.
+// Next returns the next step towards the selection. At the selection's end the error is stm.ErrRetry, so
+// a transaction that returns it waits for a step. What is older than the selection's fragment is read
+// from the store in the transaction: it never changes, so that is as good as a constant.
 //
-// With Config.Retain, a slow consumer's position can be pruned. Next then gives false until Intersect has
-// moved the follower, so ask [Follower.Pruned] before waiting, as its example does.
+// Config.Retain or a jump can delete a slow consumer's position. The error is then [ErrPruned] until
+// Intersect has moved the follower. After Close it is [ErrClosed].
 //
-// A store that cannot be read ends the chain's selection task, and Next gives false.
-func (f *Follower) Next(tx *stm.Tx) (chain.Step, bool) {
+// If the store cannot be read, Next returns that error. A transaction that commits all the same ends the
+// chain's selection task with it.
+func (f *Follower) Next(tx *stm.Tx) (chain.Step, error) {
 	at, frag := f.at.Get(tx), f.selection(tx)
-	if at.closed || f.Pruned(tx) {
-		return chain.Step{}, false
+	if at.closed {
+		return chain.Step{}, ErrClosed
+	}
+	if base := f.base.Get(tx).BlockNo; at.tip.BlockNo < base {
+		return chain.Step{}, fmt.Errorf("%w: it is at block %d, and the oldest stored block is %d", ErrPruned, at.tip.BlockNo, base)
 	}
 	if at.old && at.tip.BlockNo < frag.Anchor().BlockNo {
 		return f.nextOld(tx, at, frag)
@@ -103,15 +108,15 @@ func (f *Follower) Next(tx *stm.Tx) (chain.Step, bool) {
 		return f.back(tx, at, frag)
 	}
 	if i+1 == frag.Len() {
-		return chain.Step{}, false
+		return chain.Step{}, stm.ErrRetry
 	}
 	h := frag.At(i + 1)
 	f.at.Set(tx, cursor{tip: h.Tip(), seen: frag})
-	return chain.Step{Header: h, To: h.Point(), Tip: frag.Tip()}, true
+	return chain.Step{Header: h, To: h.Point(), Tip: frag.Tip()}, nil
 }
 
 // nextOld serves the header after one that lies before the anchor.
-func (f *Follower) nextOld(tx *stm.Tx, at cursor, frag chain.Fragment) (chain.Step, bool) {
+func (f *Follower) nextOld(tx *stm.Tx, at cursor, frag chain.Fragment) (chain.Step, error) {
 	if len(at.ahead) == 0 {
 		from := at.tip.BlockNo + 1
 		ahead, err := f.disk.Headers(from, min(from+followAhead-1, frag.Anchor().BlockNo))
@@ -125,14 +130,14 @@ func (f *Follower) nextOld(tx *stm.Tx, at cursor, frag chain.Fragment) (chain.St
 		return f.fail(tx, f.disk.Corrupt(fmt.Sprintf("header %d", h.BlockNo()), fmt.Errorf("%w: after %v", chain.ErrNotNext, at.tip)))
 	}
 	f.at.Set(tx, cursor{tip: h.Tip(), seen: frag, old: true, ahead: at.ahead[1:]})
-	return chain.Step{Header: h, To: h.Point(), Tip: frag.Tip()}, true
+	return chain.Step{Header: h, To: h.Point(), Tip: frag.Tip()}, nil
 }
 
 // followAhead is how many headers a follower reads from the store at a time.
 const followAhead = 64
 
 // back rolls back to the newest block that both what the follower saw and the selection hold.
-func (f *Follower) back(tx *stm.Tx, at cursor, frag chain.Fragment) (chain.Step, bool) {
+func (f *Follower) back(tx *stm.Tx, at cursor, frag chain.Fragment) (chain.Step, error) {
 	mine, _ := at.seen.RollbackTo(at.tip.Point)
 	to, ok := mine.Intersect(frag)
 	next := cursor{seen: frag}
@@ -140,7 +145,7 @@ func (f *Follower) back(tx *stm.Tx, at cursor, frag chain.Fragment) (chain.Step,
 		i, _ := frag.Index(to)
 		next.tip, next.old = tipAt(frag, i), i < 0
 	} else {
-		mine = mine.Trim(int(mine.Tip().BlockNo-f.base.Get(tx).BlockNo) + 1) // a fork below the base leaves it Pruned
+		mine = mine.Trim(int(mine.Tip().BlockNo-f.base.Get(tx).BlockNo) + 1) // a fork below the base leads to ErrPruned
 		tip, err := f.common(mine, frag.Anchor().BlockNo)
 		if err != nil {
 			return f.fail(tx, err)
@@ -151,7 +156,7 @@ func (f *Follower) back(tx *stm.Tx, at cursor, frag chain.Fragment) (chain.Step,
 		return f.nextOld(tx, next, frag)
 	}
 	f.at.Set(tx, next)
-	return chain.Step{To: next.tip.Point, Tip: frag.Tip()}, true
+	return chain.Step{To: next.tip.Point, Tip: frag.Tip()}, nil
 }
 
 // common is the newest block of mine that is stored with a number up to anchor. Mine's own anchor is: no rollback passes an anchor.
@@ -179,16 +184,16 @@ func (f *Follower) find(tx *stm.Tx, anchor chain.Tip, p chain.Point) (chain.Tip,
 	d.Base = f.base.Get(tx).BlockNo
 	tip, found, err := d.Find(anchor, p)
 	if err != nil {
-		f.fail(tx, err)
+		_, _ = f.fail(tx, err)
 	}
 	return tip, found
 }
 
-func (f *Follower) fail(tx *stm.Tx, err error) (chain.Step, bool) {
+func (f *Follower) fail(tx *stm.Tx, err error) (chain.Step, error) {
 	if f.failed.Get(tx) == nil {
 		f.failed.Set(tx, err)
 	}
-	return chain.Step{}, false
+	return chain.Step{}, err
 }
 
 // tipAt is the tip at an index of a fragment, -1 for the anchor.

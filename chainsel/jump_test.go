@@ -134,10 +134,8 @@ func TestJumpLeavesNothingOfTheOldChain(t *testing.T) {
 		require.False(t, has(ctx, c.db, staged))
 		_, err = c.At(ctx, 3)
 		require.ErrorIs(t, err, ErrNotFound)
-		require.True(t, query(ctx, func(tx *stm.Tx) bool {
-			f.Next(tx) // rolls back to below the snapshot
-			return f.Pruned(tx)
-		}))
+		_ = stepError(ctx, f) // may roll back to below the snapshot
+		require.ErrorIs(t, stepError(ctx, f), ErrPruned)
 		require.Equal(t, entries(t, fresh.(*store.Memory)), entries(t, cfg.Store.(*store.Memory)))
 		require.Equal(t, at.BlockNo, databaseOf(c).keeper.floor.Load(ctx))
 	}))
@@ -184,7 +182,7 @@ func TestJumpShowsItsTipAndItsBaseTogether(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotFound)
 	f, err := c.NewFollower(t.Context())
 	require.NoError(t, err)
-	require.False(t, query(t.Context(), f.Pruned), "a new follower starts at the base")
+	require.NotErrorIs(t, stepError(t.Context(), f), ErrPruned, "a new follower starts at the base")
 }
 
 func TestSweepAfterOpenSparesTheChunksOfAJump(t *testing.T) {

@@ -35,6 +35,7 @@ type snapshot[S any] struct {
 
 // keeper writes snapshots, in a task beside the selection task, which never waits for it: if it falls behind, it goes on with the newest state.
 type keeper[S any] struct {
+	cfg    *Config[S]
 	disk   disk.Chain
 	encode func(S) iter.Seq[[]byte]
 	states ledger.States[S] // without it and encode there are no snapshots
@@ -64,7 +65,7 @@ func newKeeper[S any](cfg *Config[S], r *resumption[S]) *keeper[S] {
 		last = r.used.BlockNo
 	}
 	return &keeper[S]{
-		disk: r.disk, encode: cfg.Encode, every: chain.BlockNo(cfg.SnapshotEvery), emit: cfg.Tracer.Emit,
+		cfg: cfg, disk: r.disk, encode: cfg.Encode, every: chain.BlockNo(cfg.SnapshotEvery), emit: cfg.Tracer.Emit,
 		next: cell.NewMailbox(1, func(*snapshot[S]) struct{} { return struct{}{} }, newest).Label("chainsel.next"),
 		kept: stm.NewVar(r.used).Label("chainsel.kept"),
 		last: last, useless: r.useless, skipped: r.skipped, states: cfg.States, atTip: cfg.SaveTip,
@@ -146,14 +147,18 @@ func (k *keeper[S]) keepUnlessPassed(ctx context.Context, s *snapshot[S]) error 
 		if s.at.BlockNo < k.floor.Load(ctx) {
 			return nil
 		}
-		return k.keep(ctx, s)
+		return k.keepIfReadable(ctx, s)
 	})
 }
 
 // keep writes a snapshot: its parts, and when they are on their way the manifest, durably, in one batch with the end of those it supplants.
 func (k *keeper[S]) keep(ctx context.Context, s *snapshot[S]) error {
-	written, b := k.write(ctx, s), new(store.Batch)
-	err := written.Err
+	return k.commit(ctx, s, k.write(ctx, s))
+}
+
+// commit is the part of keep that follows the writing of the state.
+func (k *keeper[S]) commit(ctx context.Context, s *snapshot[S], written disk.Snapshot) error {
+	b, err := new(store.Batch), written.Err
 	if err == nil {
 		k.disk.Keep(b, written)
 		err = k.supplant(b, s)
@@ -251,7 +256,7 @@ func (k *keeper[S]) tryToKeep(ctx context.Context, s *snapshot[S]) {
 }
 
 // atEnd makes the last snapshot a thing that the scope releases: after the tasks have ended, and before the store is closed, which is older. last is
-// the selection then, nil if its task has not ended in order.
+// the selection then, nil if its task has not ended in order. That snapshot is not read back: it supplants no final one, and the next Open reads it.
 func (k *keeper[S]) atEnd(s *registry.Scope, last func() *selection[S]) error {
 	_, err := registry.Acquire(s, "chainsel end", func(context.Context) (*keeper[S], error) { return k, nil },
 		func(ctx context.Context, k *keeper[S]) error {

@@ -99,6 +99,14 @@ func add(t require.TestingT, ctx context.Context, c *Chain[tallied], bs ...chain
 	return r
 }
 
+// stepError takes a follower's next step without waiting, and returns its error.
+func stepError(ctx context.Context, f *Follower) error {
+	return query(ctx, func(tx *stm.Tx) error {
+		_, err := f.Next(tx)
+		return err
+	})
+}
+
 func query[T any](ctx context.Context, q func(*stm.Tx) T) T {
 	x, err := stm.Query(ctx, q)
 	if err != nil {

@@ -283,12 +283,15 @@ func followWhole(ctx context.Context, c *Chain[tallied], tip chain.Tip) error {
 	got := chain.NewFragment(genesis)
 	for {
 		var step chain.Step
-		ok := false
-		if err := stm.Do(ctx, func(tx *stm.Tx) error { step, ok = f.Next(tx); return nil }); err != nil {
+		var failure error
+		if err := stm.Do(ctx, func(tx *stm.Tx) error { step, failure = f.Next(tx); return nil }); err != nil {
 			return err
 		}
-		if !ok {
+		if failure == stm.ErrRetry {
 			break
+		}
+		if failure != nil {
+			return failure
 		}
 		if got, err = got.Append(step.Header); err != nil {
 			return err

@@ -61,10 +61,3 @@ func readStored[S, T any](ctx context.Context, c *database[S], read func(disk.Ch
 		}
 	}
 }
-
-// Pruned reports whether the follower's position has been pruned. Next finds nothing until
-// Intersect has moved it.
-func (f *Follower) Pruned(tx *stm.Tx) bool {
-	at := f.at.Get(tx)
-	return !at.closed && at.tip.BlockNo < f.base.Get(tx).BlockNo
-}

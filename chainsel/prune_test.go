@@ -77,7 +77,7 @@ func TestPruning(t *testing.T) {
 					require.NoError(t, served.State.(io.Closer).Close())
 				}
 				grow(ctx, c, 130)
-				require.True(t, query(ctx, func(tx *stm.Tx) bool { _, ok := f.Next(tx); return !ok && f.Pruned(tx) }))
+				require.ErrorIs(t, stepError(ctx, f), ErrPruned)
 				_, err = c.Block(ctx, blocks[70].Point())
 				require.ErrorIs(t, err, ErrNotFound)
 				require.Less(t, len(states.saved.Load(ctx)), 6)

@@ -60,21 +60,18 @@ func TestIntersectDiscardsHeadersThatWereReadAhead(t *testing.T) {
 	}
 }
 
-func TestClosedOrPrunedFollowerFindsNothingAndFailsNothing(t *testing.T) {
+func TestClosedOrPrunedFollowerSaysSoAndFailsNothing(t *testing.T) {
 	ctx, blocks := t.Context(), run(genesis, 8, "a")
-	for _, closed := range []bool{true, false} {
+	for _, want := range []error{ErrClosed, ErrPruned} {
 		c := stepped(t, config(store.NewMemory()), blocks...).c
 		f, err := c.NewFollower(ctx)
 		require.NoError(t, err)
-		if closed {
+		if want == ErrClosed {
 			require.NoError(t, f.Close(ctx))
 		} else {
 			assign(t, c.base, tipOf(blocks[:1]))
 		}
-		require.False(t, query(ctx, func(tx *stm.Tx) bool {
-			_, found := f.Next(tx)
-			return found
-		}))
+		require.ErrorIs(t, stepError(ctx, f), want)
 		require.NoError(t, c.failed.Load(ctx))
 	}
 }
@@ -84,17 +81,16 @@ func TestFollowerReadsABoundedNumberOfHeadersAhead(t *testing.T) {
 	f, err := c.NewFollower(t.Context())
 	require.NoError(t, err)
 	require.Len(t, query(t.Context(), func(tx *stm.Tx) []*chain.Header {
-		f.Next(tx)
+		_, _ = f.Next(tx)
 		return f.at.Get(tx).ahead
 	}), followAhead-1)
 }
 
 func TestRangeOfStoredBlocksIsBounded(t *testing.T) {
-	cfg, blocks := config(store.NewMemory()), run(genesis, 8, "a")
-	cfg.RangeMax = 4
+	cfg, blocks := config(store.NewMemory()), run(genesis, 270, "a")
 	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
 		add(t, ctx, c, blocks...)
-		for last, want := range map[int]error{3: nil, 4: ErrLimit} {
+		for last, want := range map[int]error{255: nil, 256: ErrLimit} {
 			_, err := collect(ctx, c, blocks[0].Point(), blocks[last].Point())
 			require.ErrorIs(t, err, want)
 		}
@@ -261,7 +257,7 @@ func TestReadThatPruningOvertakesFindsNothing(t *testing.T) {
 	}))
 	require.NoError(t, s.c.failed.Load(ctx))
 	require.NoError(t, f.Close(ctx))
-	require.False(t, query(ctx, f.Pruned))
+	require.ErrorIs(t, stepError(ctx, f), ErrClosed)
 }
 
 func TestBlockThatWasReplacedIsNotServedInItsPlace(t *testing.T) {
@@ -289,8 +285,8 @@ func TestFollowerFarBehindRollsBackToTheStoredChain(t *testing.T) {
 	}
 	inOneRound(t, s, rival[2:]...)
 	next = func(tx *stm.Tx) chain.Point {
-		step, ok := f.Next(tx)
-		require.Equal(t, ok, step.Tip == tipOf(rival))
+		step, err := f.Next(tx)
+		require.Equal(t, err == nil, step.Tip == tipOf(rival))
 		return step.To
 	}
 	st.left = 1

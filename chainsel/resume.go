@@ -28,7 +28,7 @@ type resumption[S any] struct {
 	rejected error           // the first such cause that is an ErrRejected
 	useless  []chain.BlockNo // snapshots that could not be
 	unread   error           // the last failure of the store that made Open pass over a snapshot
-	skipped  []chain.BlockNo // snapshots that such failures made it pass over
+	skipped  []chain.BlockNo // snapshots that such failures, or those of States.Load, made it pass over
 }
 
 // resume reads the stored chain and checks it: links, headers, bodies, and what the ledger says; from the newest snapshot that is of use, or all
@@ -90,6 +90,8 @@ func (r *resumption[S]) near(ctx context.Context) (*selection[S], error) {
 		}
 		if isReadFailure(err) { // the snapshot may be intact, so it stays until another is written
 			r.skipped, r.unread = append(r.skipped, s.At.BlockNo), err
+		} else if errors.As(err, new(loadFailure)) { // likewise, but the ledger has the blame
+			r.skipped = append(r.skipped, s.At.BlockNo)
 		} else {
 			r.useless, r.cause = append(r.useless, s.At.BlockNo), err
 		}
@@ -151,10 +153,18 @@ func restored[S any](ctx context.Context, cfg *Config[S], d disk.Chain, s disk.S
 	})
 	missing := cfg.saved(s) && (errors.Is(refusal, store.ErrNotFound) || errors.Is(refusal, fs.ErrNotExist))
 	if err == nil && refusal != nil && !missing && !errors.Is(refusal, ledger.ErrLocal) {
+		if cfg.saved(s) {
+			refusal = loadFailure{refusal}
+		}
 		return state, fmt.Errorf("%w: the snapshot of block %d: %w", ErrRejected, s.At.BlockNo, refusal)
 	}
 	return state, errors.Join(refusal, err)
 }
+
+// loadFailure marks an error of States.Load that does not say that the state is missing.
+type loadFailure struct{ error }
+
+func (f loadFailure) Unwrap() error { return f.error }
 
 // watchedReader remembers a failure of its reader, which Decode need not pass on.
 type watchedReader struct {

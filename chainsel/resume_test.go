@@ -95,19 +95,19 @@ func TestCorruptionIsNeverSilent(t *testing.T) {
 
 func TestOpenRefuses(t *testing.T) {
 	mem := stored(t, 7)
-	for name, spoil := range map[string]func(*Config[tallied]){
-		"genesis": func(c *Config[tallied]) { c.Genesis.Point.Hash = chain.HashOf([]byte("other")) },
-		"block 1": func(c *Config[tallied]) { c.CheckHeader = func(*chain.Header) error { return errBad } },
-	} {
-		cfg := config(mem.Reopen())
-		spoil(&cfg)
-		_, err := reopen(cfg)
-		require.ErrorIs(t, err, disk.ErrCorrupt, name)
-		require.ErrorContains(t, err, name)
-	}
+	other, strict := config(mem.Reopen()), config(mem.Reopen())
+	other.Genesis.Point.Hash = chain.HashOf([]byte("other"))
+	_, err := reopen(other)
+	require.ErrorIs(t, err, disk.ErrGenesis)
+	require.NotErrorIs(t, err, disk.ErrCorrupt)
+	require.ErrorContains(t, err, genesis.Point.Hash.String())
+	strict.CheckHeader = func(*chain.Header) error { return errBad }
+	_, err = reopen(strict)
+	require.ErrorIs(t, err, disk.ErrCorrupt)
+	require.ErrorContains(t, err, "block 1")
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	_, _, err := newChain(ctx, config(mem))
+	_, _, err = newChain(ctx, config(mem))
 	require.ErrorIs(t, err, context.Canceled)
 	require.NoError(t, mem.Close())
 	_, err = reopen(config(mem))
@@ -128,7 +128,6 @@ func TestConfigNamesTheField(t *testing.T) {
 		"LogMax":           func(c *Config[tallied]) { c.LogMax = -1 },
 		"SnapshotEvery":    func(c *Config[tallied]) { c.SnapshotEvery = -1 },
 		"Encode":           func(c *Config[tallied]) { c.Decode = decodeTallied },
-		"RangeMax":         func(c *Config[tallied]) { c.RangeMax = -1 },
 	} {
 		cfg := config(store.NewMemory())
 		spoil(&cfg)

@@ -13,6 +13,9 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
+// rangeMax is the length of the longest range. Peers ask for so many blocks, so it is no setting.
+const rangeMax = 256
+
 func (c *database[S]) Block(ctx context.Context, p chain.Point) (chain.Block, error) {
 	for b, err := range c.Range(ctx, p, p) {
 		return b, err
@@ -93,7 +96,7 @@ func (c *database[S]) headers(ctx context.Context, d disk.Chain, from, to chain.
 		if err != nil || !ok || start.BlockNo == 0 {
 			return nil, orAbsent(err, c.absent(from))
 		}
-		if count := int(end.BlockNo-start.BlockNo) + 1 + n; count > c.cfg.RangeMax {
+		if count := int(end.BlockNo-start.BlockNo) + 1 + n; count > rangeMax {
 			return nil, c.tooLong()
 		}
 		old, err := c.disk.Headers(start.BlockNo, end.BlockNo)
@@ -108,7 +111,7 @@ func (c *database[S]) headers(ctx context.Context, d disk.Chain, from, to chain.
 }
 
 func (c *database[S]) tooLong() error {
-	return fmt.Errorf("%w: a range of more than %d blocks", ErrLimit, c.cfg.RangeMax)
+	return fmt.Errorf("%w: a range of more than %d blocks", ErrLimit, rangeMax)
 }
 
 func orAbsent(err, absent error) error {
@@ -133,7 +136,7 @@ func (c *database[S]) recent(sel *selection[S], vol trie[place], from, to chain.
 		if len(out) == 0 && h.Point() != to || h.Slot() < from.Slot {
 			return nil, c.absent(from)
 		}
-		if out = append(out, h); len(out) > c.cfg.RangeMax {
+		if out = append(out, h); len(out) > rangeMax {
 			return nil, c.tooLong()
 		}
 		if h.Point() == from {

@@ -30,7 +30,6 @@ func collect(ctx context.Context, c *Chain[tallied], from, to chain.Point) (out 
 
 func TestRange(t *testing.T) {
 	cfg := config(store.NewMemory())
-	cfg.RangeMax = 12
 	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
 		a := run(genesis, 20, "a") // the anchor is a[14]
 		add(t, ctx, c, a...)
@@ -62,8 +61,6 @@ func TestRange(t *testing.T) {
 			"wrong slot at the end": {a[17].Point(), chain.Point{Slot: 18, Hash: a[19].Point().Hash}, nil, ErrNotFound},
 			"unknown old":           {chain.Point{Slot: 3}, a[9].Point(), nil, ErrNotFound},
 			"unknown end":           {a[3].Point(), chain.Point{Slot: 9}, nil, ErrNotFound},
-			"too long":              {a[3].Point(), a[20].Point(), nil, ErrLimit},
-			"too long on disk":      {a[1].Point(), a[13].Point(), nil, ErrLimit},
 		} {
 			got, err := collect(ctx, c, x.from, x.to)
 			require.ErrorIs(t, err, x.err, name)
@@ -155,9 +152,9 @@ func TestIntersect(t *testing.T) {
 			return p, ok
 		}
 		next := func() (chain.Step, bool) {
-			var ok bool
-			s := query(ctx, func(tx *stm.Tx) (s chain.Step) { s, ok = f.Next(tx); return s })
-			return s, ok
+			var err error
+			s := query(ctx, func(tx *stm.Tx) (s chain.Step) { s, err = f.Next(tx); return s })
+			return s, err == nil
 		}
 		step := func(b chain.Block) chain.Step { return chain.Step{Header: b.Header, To: b.Point(), Tip: tipOf(a)} }
 		for _, i := range []int{0, 5, 13, 14, 15, 18} {
@@ -212,7 +209,7 @@ func TestUnreadableStoreEndsTheChain(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		query(ctx, func(tx *stm.Tx) bool { _, ok := f.Next(tx); return ok })
+		require.ErrorIs(t, stepError(ctx, f), disk.ErrCorrupt)
 		return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(databaseOf(c).ended.Get(tx) != nil); return nil })
 	})
 	require.ErrorIs(t, err, disk.ErrCorrupt)
@@ -254,13 +251,19 @@ func TestAt(t *testing.T) {
 }
 
 func TestRangeInMemoryIsBounded(t *testing.T) {
-	cfg, blocks := config(store.NewMemory()), run(genesis, 3, "a")
-	cfg.RangeMax = 2
+	cfg, blocks := config(store.NewMemory()), run(genesis, 257, "a")
+	cfg.K = 300
 	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
 		add(t, ctx, c, blocks...)
-		_, err := collect(ctx, c, blocks[1].Point(), blocks[2].Point())
+		_, err := collect(ctx, c, blocks[1].Point(), blocks[256].Point())
 		require.NoError(t, err)
-		_, err = collect(ctx, c, blocks[0].Point(), blocks[2].Point())
+		_, err = collect(ctx, c, blocks[0].Point(), blocks[256].Point())
 		require.ErrorIs(t, err, ErrLimit)
+	})
+	cfg.Store, cfg.K = store.NewMemory(), 100
+	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
+		add(t, ctx, c, blocks...)
+		_, err := collect(ctx, c, blocks[0].Point(), blocks[256].Point())
+		require.ErrorIs(t, err, ErrLimit, "across the anchor")
 	})
 }

@@ -22,7 +22,7 @@ import (
 
 // walker is what the tests follow the selection with: a Follower, or a broken one.
 type walker interface {
-	Next(tx *stm.Tx) (chain.Step, bool)
+	Next(tx *stm.Tx) (chain.Step, error)
 }
 
 // produce makes n blocks on the selection's tip or somewhat before it, so that forks come and go.
@@ -67,10 +67,11 @@ func walk(ctx context.Context, w walker, done *stm.Var[bool], rest bool) (chain.
 	for {
 		var step chain.Step
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
-			s, ok := w.Next(tx)
-			step = s
-			tx.Check(ok || done.Get(tx))
-			return nil
+			s, err := w.Next(tx)
+			if step = s; err == stm.ErrRetry && done.Get(tx) {
+				return nil
+			}
+			return err
 		})
 		if err != nil || step == (chain.Step{}) {
 			return got, err
@@ -199,21 +200,21 @@ type heightFollower struct {
 	at *stm.Var[chain.BlockNo]
 }
 
-func (f heightFollower) Next(tx *stm.Tx) (chain.Step, bool) {
+func (f heightFollower) Next(tx *stm.Tx) (chain.Step, error) {
 	sel, at := f.c.Selection(tx), f.at.Get(tx)
 	switch {
 	case at < sel.Tip().BlockNo:
 		h, err := databaseOf(f.c).disk.Header(at + 1)
 		if err != nil {
-			return chain.Step{}, false
+			return chain.Step{}, stm.ErrRetry
 		}
 		f.at.Set(tx, at+1)
-		return chain.Step{Header: h, To: h.Point(), Tip: sel.Tip()}, true
+		return chain.Step{Header: h, To: h.Point(), Tip: sel.Tip()}, nil
 	case at > sel.Tip().BlockNo:
 		f.at.Set(tx, sel.Tip().BlockNo)
-		return chain.Step{To: sel.Tip().Point, Tip: sel.Tip()}, true
+		return chain.Step{To: sel.Tip().Point, Tip: sel.Tip()}, nil
 	}
-	return chain.Step{}, false
+	return chain.Step{}, stm.ErrRetry
 }
 
 func TestPlantedHeightFollowerIsCaught(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/blockfetch"
 	"github.com/synodkit/synod/p2p/chainsync"
-	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -250,20 +249,5 @@ func (fs *forkSync) serveChain(ctx context.Context, c p2p.Conn) error {
 		return err
 	}
 	defer f.Close(ctx)
-	if fs.cfg.Retain == 0 {
-		return chainsync.Serve(ctx, c, f)
-	}
-	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		err := s.Daemon(ctx, "pruned", func(ctx context.Context, ready func()) error {
-			ready()
-			return stm.Do(ctx, func(tx *stm.Tx) error {
-				tx.Check(f.Pruned(tx))
-				return fmt.Errorf("%w: the peer's position is pruned", chainsel.ErrNotFound)
-			})
-		})
-		if err != nil {
-			return err
-		}
-		return chainsync.Serve(ctx, c, f)
-	})
+	return chainsync.Serve(ctx, c, f)
 }

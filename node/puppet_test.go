@@ -112,7 +112,7 @@ type empty struct{}
 func (empty) Intersect(_ *stm.Tx, points []chain.Point) (chain.Point, bool) {
 	return points[len(points)-1], true
 }
-func (empty) Next(*stm.Tx) (chain.Step, bool) { return chain.Step{}, false }
+func (empty) Next(*stm.Tx) (chain.Step, error) { return chain.Step{}, stm.ErrRetry }
 func (empty) Range(context.Context, chain.Point, chain.Point) iter.Seq2[chain.Block, error] {
 	return func(func(chain.Block, error) bool) {}
 }
@@ -133,12 +133,12 @@ func (o one) Intersect(_ *stm.Tx, points []chain.Point) (chain.Point, bool) {
 	return points[0], true
 }
 
-func (o one) Next(tx *stm.Tx) (chain.Step, bool) {
+func (o one) Next(tx *stm.Tx) (chain.Step, error) {
 	if o.served.Get(tx) {
-		return chain.Step{}, false
+		return chain.Step{}, stm.ErrRetry
 	}
 	o.served.Set(tx, true)
-	return chain.Step{Header: o.block.Header, To: o.block.Point(), Tip: o.block.Header.Tip()}, true
+	return chain.Step{Header: o.block.Header, To: o.block.Point(), Tip: o.block.Header.Tip()}, nil
 }
 
 func (o one) Range(context.Context, chain.Point, chain.Point) iter.Seq2[chain.Block, error] {

@@ -23,7 +23,8 @@ type States[S any] interface {
 	Save(ctx context.Context, at chain.Tip, s S) error
 
 	// Load returns a state that was saved and not released. Wrap [ErrLocal] in the error of a failed
-	// read. After any other error the node takes the state for lost, and may forget it.
+	// read, which stops the start. After any other error the node tries an older state. It forgets this
+	// one at once if the error wraps store.ErrNotFound or fs.ErrNotExist, and otherwise at the next Save.
 	Load(ctx context.Context, at chain.Tip) (S, error)
 
 	// Release allows the states of all heights below before to be deleted.

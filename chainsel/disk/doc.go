@@ -20,7 +20,7 @@
 //
 // Whatever is read is checked: encodings, numbers, links, a body's hash, a state's hash. What must be there and is not, or is not what it must be, is a
 // [CorruptError]; a store that cannot be read gives its own error. Nothing is repaired. [ErrSnapshot] is about one snapshot alone: an older one may do, and the
-// blocks after it.
+// blocks after it. [ErrGenesis] is about the store of another network.
 //
 // # Concurrency
 //

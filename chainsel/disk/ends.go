@@ -57,11 +57,20 @@ func (d Chain) Ends() (e Ends, found bool, err error) {
 		return e, false, fmt.Errorf("chainsel: reading the chain's ends: %w", err)
 	}
 	e, genesis, err := decodeEnds(b)
-	if err == nil && genesis != d.Genesis {
-		err = fmt.Errorf("the chain of genesis %v instead of %v", genesis, d.Genesis)
-	}
 	if err != nil {
 		return e, false, d.Corrupt("record", err)
 	}
+	if genesis != d.Genesis {
+		return e, false, d.otherGenesis(genesis)
+	}
 	return e, true, nil
+}
+
+// otherGenesis returns the error for a record that names another genesis. The record is at fault only if block 1 contradicts it.
+func (d Chain) otherGenesis(recorded chain.Hash) error {
+	if first, err := d.Header(1); err == nil && first.Prev() != recorded {
+		return d.Corrupt("record", fmt.Errorf("the chain of genesis %v, but block 1 follows %v", recorded, first.Prev()))
+	}
+	return fmt.Errorf("%w: it holds the chain of genesis %v, and %v is configured; correct the genesis, or use another store",
+		ErrGenesis, recorded, d.Genesis)
 }

@@ -11,6 +11,9 @@ import (
 // ErrCorrupt says that a stored chain is not whole. It is a *[CorruptError].
 var ErrCorrupt = errors.New("chainsel: corrupt store")
 
+// ErrGenesis says that the stored chain begins at another genesis than Chain.Genesis.
+var ErrGenesis = errors.New("chainsel: the store belongs to another genesis")
+
 // CorruptError says what is wrong with the stored chain, and where. It unwraps to [ErrCorrupt] and to the cause. Nothing was overwritten.
 type CorruptError struct {
 	Where string // a part of the stored chain, such as "header 17"

@@ -66,11 +66,7 @@ func relay(ctx context.Context, from, to *replica) error {
 	}
 	defer f.Close(ctx)
 	for {
-		step, err := stm.Query(ctx, func(tx *stm.Tx) chain.Step {
-			step, ok := f.Next(tx)
-			tx.Check(ok)
-			return step
-		})
+		step, err := stm.Atomically(ctx, f.Next)
 		if err != nil {
 			return err
 		}

@@ -62,14 +62,14 @@ func (s source) Intersect(tx *stm.Tx, points []chain.Point) (chain.Point, bool) 
 	return genesis.Point, points[len(points)-1] == genesis.Point
 }
 
-func (s source) Next(tx *stm.Tx) (chain.Step, bool) {
+func (s source) Next(tx *stm.Tx) (chain.Step, error) {
 	i := s.next.Get(tx)
 	if i == len(s.blocks) {
-		return chain.Step{}, false
+		return chain.Step{}, stm.ErrRetry
 	}
 	s.next.Set(tx, i+1)
 	h := s.blocks[i].Header
-	return chain.Step{Header: h, To: h.Point(), Tip: s.blocks[len(s.blocks)-1].Header.Tip()}, true
+	return chain.Step{Header: h, To: h.Point(), Tip: s.blocks[len(s.blocks)-1].Header.Tip()}, nil
 }
 
 func (s source) Range(_ context.Context, from, to chain.Point) iter.Seq2[chain.Block, error] {

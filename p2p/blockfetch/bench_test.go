@@ -50,14 +50,14 @@ func (t telling) Intersect(_ *stm.Tx, ps []chain.Point) (chain.Point, bool) {
 	return ps[len(ps)-1], true
 }
 
-func (t telling) Next(tx *stm.Tx) (chain.Step, bool) {
+func (t telling) Next(tx *stm.Tx) (chain.Step, error) {
 	sent, told := t.sent.Get(tx), t.told.Get(tx)
 	if sent == told {
-		return chain.Step{}, false
+		return chain.Step{}, stm.ErrRetry
 	}
 	t.sent.Set(tx, sent+1)
 	h := t.whole.At(sent)
-	return chain.Step{Header: h, To: h.Point(), Tip: t.whole.At(told - 1).Tip()}, true
+	return chain.Step{Header: h, To: h.Point(), Tip: t.whole.At(told - 1).Tip()}, nil
 }
 
 // Range serves the bodies: block i is made for slot i+1.

@@ -25,15 +25,15 @@ type growing struct{ chain, sent *stm.Var[chain.Fragment] }
 
 func (g growing) Intersect(tx *stm.Tx, ps []chain.Point) (chain.Point, bool) { return ps[0], true }
 
-func (g growing) Next(tx *stm.Tx) (chain.Step, bool) {
+func (g growing) Next(tx *stm.Tx) (chain.Step, error) {
 	now, sent := g.chain.Get(tx), g.sent.Get(tx)
 	if now.Len() == sent.Len() {
-		return chain.Step{}, false
+		return chain.Step{}, stm.ErrRetry
 	}
 	h := now.At(sent.Len())
 	sent, _ = sent.Append(h)
 	g.sent.Set(tx, sent)
-	return chain.Step{Header: h, To: h.Point(), Tip: now.Tip()}, true
+	return chain.Step{Header: h, To: h.Point(), Tip: now.Tip()}, nil
 }
 
 // While bodies come as fast as a line of 10 MB/s carries them, a new header on the same connection waits for one turn of theirs at most: 16 KiB.

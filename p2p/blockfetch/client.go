@@ -36,19 +36,22 @@ type Config struct {
 	RTT   func(tx *stm.Tx, peer p2p.PeerID) (time.Duration, bool) // measured by others, such as package keepalive; default: nothing is known
 	Score func(tx *stm.Tx, peer p2p.PeerID) float64               // conduct, as package peers scores it: who is below 0 is asked later; default 0
 
-	RangeMax    int           // blocks a request, default 256; servers need not serve more
+	RangeMax    int           // blocks a request, default and at most 256, since servers need not serve more
 	BytesMax    int           // bytes of bodies a request, default 4 MiB; one block is always allowed
 	BulkPeers   int           // peers asked at a time while we are far behind, default 3
 	PatienceMax time.Duration // after this others are asked for what a peer still owes, whatever that costs; default 3 s
 	RetryEvery  time.Duration // before asking a peer again for what it said not to have, default 1 s
 }
 
+// servedRangeMax is the longest range that every server serves. Asking for more would stop a sync.
+const servedRangeMax = 256
+
 // complete fills in the defaults and names the first field that is missing or out of range.
 func (c *Config) complete() error {
 	for _, d := range []struct {
 		v   *int
 		def int
-	}{{&c.RangeMax, 256}, {&c.BytesMax, 4 << 20}, {&c.BulkPeers, 3}} {
+	}{{&c.RangeMax, servedRangeMax}, {&c.BytesMax, 4 << 20}, {&c.BulkPeers, 3}} {
 		if *d.v == 0 {
 			*d.v = d.def
 		}
@@ -61,6 +64,7 @@ func (c *Config) complete() error {
 			*d.v = d.def
 		}
 	}
+	c.RangeMax = min(c.RangeMax, servedRangeMax)
 	if c.RTT == nil {
 		c.RTT = func(*stm.Tx, p2p.PeerID) (time.Duration, bool) { return 0, false }
 	}

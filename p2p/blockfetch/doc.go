@@ -41,7 +41,7 @@
 //
 // # Limits
 //
-// A request asks for at most RangeMax blocks and BytesMax bytes of bodies, whichever is less; a server should serve 256 blocks. A session holds one body. A client
+// A request asks for at most RangeMax blocks and BytesMax bytes of bodies, whichever is less; a server must serve 256 blocks, and no client asks for more. A session holds one body. A client
 // may rest for ever (package keepalive tells whether it lives); every answer and every chunk is due in 60 s.
 //
 // # Sources

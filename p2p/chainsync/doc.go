@@ -31,7 +31,8 @@
 //
 // # Errors
 //
-// Those of p2p.Session. What Check refuses is a violation of kind Invalid, unless it is a [Later].
+// Those of p2p.Session. What Check refuses is a violation of kind Invalid, unless it is a [Later]. An error of the
+// [Follower] ends Serve and resets the stream, for which the client blames nobody.
 //
 // # Limits
 //

@@ -29,14 +29,14 @@ func (s static) Intersect(tx *stm.Tx, points []chain.Point) (chain.Point, bool) 
 	return chain.Point{}, false
 }
 
-func (s static) Next(tx *stm.Tx) (chain.Step, bool) {
+func (s static) Next(tx *stm.Tx) (chain.Step, error) {
 	i := s.next.Get(tx)
 	if i >= s.chain.Len() {
-		return chain.Step{}, false
+		return chain.Step{}, stm.ErrRetry
 	}
 	s.next.Set(tx, i+1)
 	h := s.chain.At(i)
-	return chain.Step{Header: h, To: h.Point(), Tip: s.chain.Tip()}, true
+	return chain.Step{Header: h, To: h.Point(), Tip: s.chain.Tip()}, nil
 }
 
 // A peer's candidate is a query like any other: here, wait until it is three blocks long.

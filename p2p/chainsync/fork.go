@@ -10,7 +10,7 @@ import (
 )
 
 // DeepForkError says that a peer's chain has another block where ours has a final one, so that we
-// can never switch to it. The peer's tip is as the peer reports it.
+// can never switch to it. If Final is block 0, the peer has another genesis. The peer's tip is as the peer reports it.
 type DeepForkError struct {
 	Peer         p2p.PeerID
 	Final        chain.Tip // our newest block that cannot be rolled back
@@ -18,10 +18,15 @@ type DeepForkError struct {
 	K            int
 }
 
-// Error names both tips and the way out.
+// Error names both tips and the way out. Once a block is final, another genesis looks like any deep fork.
 func (e *DeepForkError) Error() string {
+	if e.Final.BlockNo == 0 {
+		return fmt.Sprintf("chainsync: peer %s has another genesis than our %v, so it belongs to another network; "+
+			"compare the genesis of both nodes", e.Peer, e.Final.Point.Hash)
+	}
 	return fmt.Sprintf("chainsync: fork deeper than K = %d: peer %s is at block %d of a chain without our final block %v, we are at block %d; "+
-		"the nodes on the minority side must sync again from an empty store", e.K, e.Peer, e.Theirs.BlockNo, e.Final, e.Ours.BlockNo)
+		"compare the genesis of both nodes, and only if it is the same, sync the nodes on the minority side again from an empty store",
+		e.K, e.Peer, e.Theirs.BlockNo, e.Final, e.Ours.BlockNo)
 }
 
 func (c *client) reportFork(ctx context.Context, ours chain.Fragment) {

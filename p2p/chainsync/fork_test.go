@@ -177,6 +177,10 @@ func TestErrorsGiveTheirDetails(t *testing.T) {
 	for _, part := range []string{"K = 5", "peer p is at block 30", fmt.Sprint("final block ", final), "we are at block 20"} {
 		require.ErrorContains(t, fork, part)
 	}
+	require.ErrorContains(t, fork, "compare the genesis")
+	fork.Final = chainUpTo(0).Tip()
+	require.ErrorContains(t, fork, "another genesis")
+	require.NotContains(t, fork.Error(), "empty store")
 	later := &Later{At: time.Unix(1, 0), Err: errBadProof}
 	require.ErrorIs(t, later, errBadProof)
 	require.ErrorContains(t, later, later.At.String())

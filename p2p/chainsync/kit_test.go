@@ -66,21 +66,21 @@ func (f *byIdentity) Intersect(tx *stm.Tx, points []chain.Point) (chain.Point, b
 	return chain.Point{}, false
 }
 
-func (f *byIdentity) Next(tx *stm.Tx) (chain.Step, bool) {
+func (f *byIdentity) Next(tx *stm.Tx) (chain.Step, error) {
 	now, at := f.n.chain.Get(tx), f.at.Get(tx)
 	here := at.Tip().Point
 	if _, ok := now.Index(here); !ok {
 		to, _ := at.Intersect(now)
 		back, _ := now.RollbackTo(to)
 		f.at.Set(tx, back)
-		return chain.Step{To: to, Tip: now.Tip()}, true
+		return chain.Step{To: to, Tip: now.Tip()}, nil
 	}
 	for h := range now.From(here) {
 		next, _ := now.RollbackTo(h.Point())
 		f.at.Set(tx, next)
-		return chain.Step{Header: h, To: h.Point(), Tip: now.Tip()}, true
+		return chain.Step{Header: h, To: h.Point(), Tip: now.Tip()}, nil
 	}
-	return chain.Step{}, false
+	return chain.Step{}, stm.ErrRetry
 }
 
 // byHeight is a planted bug: it keeps how many headers the client has.
@@ -91,17 +91,17 @@ type byHeight struct {
 
 func (n *node) heightFollower() *byHeight { return &byHeight{*n.follower(), stm.NewVar(0)} }
 
-func (f *byHeight) Next(tx *stm.Tx) (chain.Step, bool) {
+func (f *byHeight) Next(tx *stm.Tx) (chain.Step, error) {
 	now, n := f.n.chain.Get(tx), f.count.Get(tx)
 	switch {
 	case n > now.Len():
 		f.count.Set(tx, now.Len())
-		return chain.Step{To: now.Tip().Point, Tip: now.Tip()}, true
+		return chain.Step{To: now.Tip().Point, Tip: now.Tip()}, nil
 	case n == now.Len():
-		return chain.Step{}, false
+		return chain.Step{}, stm.ErrRetry
 	}
 	f.count.Set(tx, n+1)
-	return chain.Step{Header: now.At(n), To: now.At(n).Point(), Tip: now.Tip()}, true
+	return chain.Step{Header: now.At(n), To: now.At(n).Point(), Tip: now.Tip()}, nil
 }
 
 // client is the configuration of a client whose own chain is ours.

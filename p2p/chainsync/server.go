@@ -2,6 +2,7 @@ package chainsync
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/synodkit/synod/chain"
@@ -14,8 +15,9 @@ import (
 type Follower interface {
 	// Intersect moves the follower to the first of the points that is on the chain; false, and no move, if none is.
 	Intersect(tx *stm.Tx, points []chain.Point) (chain.Point, bool)
-	// Next takes the next step; false if the follower is at the chain's end. The transaction that sees false can Retry.
-	Next(tx *stm.Tx) (chain.Step, bool)
+	// Next takes the next step. At the chain's end it returns stm.ErrRetry. Any other error, such as chainsel.ErrPruned,
+	// ends the session, and Serve returns it.
+	Next(tx *stm.Tx) (chain.Step, error)
 }
 
 // Serve runs the responder's side until the client says Done (nil) or the session ends otherwise. It is the follower's only user.
@@ -29,7 +31,7 @@ func Serve(ctx context.Context, c p2p.Conn, f Follower) error {
 		}
 		switch m := m.(type) {
 		case *ResponderIdleRequestNext:
-			idle, err = serveNext(ctx, m.Next, s, f)
+			idle, err = serveNext(ctx, m.Next, s, c.Stream, f)
 		case *ResponderIdleFindIntersect:
 			idle, err = serveIntersect(ctx, m.Next, f, m.Points)
 		case *ResponderIdleDone:
@@ -41,46 +43,65 @@ func Serve(ctx context.Context, c p2p.Conn, f Follower) error {
 	}
 }
 
-func serveNext(ctx context.Context, can ResponderCanAwait, s *p2p.Session, f Follower) (idle ResponderIdle, err error) {
-	step, err := stm.Query(ctx, func(tx *stm.Tx) *chain.Step {
-		if step, ok := f.Next(tx); ok {
-			return &step
-		}
-		return nil
+// outcome is what Follower.Next has returned. Its transaction commits even after an error, so that the follower can record a failure.
+type outcome struct {
+	step chain.Step
+	err  error
+}
+
+// nextOutcome returns a pointer, since what is waited for lies on the stack several times.
+func nextOutcome(tx *stm.Tx, f Follower) (*outcome, error) {
+	step, err := f.Next(tx)
+	if errors.Is(err, stm.ErrRetry) {
+		return nil, stm.ErrRetry
+	}
+	return &outcome{step, err}, nil
+}
+
+func serveNext(ctx context.Context, can ResponderCanAwait, s *p2p.Session, stream p2p.Stream, f Follower) (idle ResponderIdle, err error) {
+	next, err := stm.Atomically(ctx, func(tx *stm.Tx) (*outcome, error) {
+		return stm.Select(tx,
+			func(tx *stm.Tx) (*outcome, error) { return nextOutcome(tx, f) },
+			func(*stm.Tx) (*outcome, error) { return nil, nil })
 	})
 	switch {
 	case err != nil:
 		return idle, err
-	case step == nil:
-		return serveLater(ctx, can, s, f)
-	case step.Header == nil:
-		return can.RollBackward(rollBackward(step))
+	case next == nil:
+		return serveLater(ctx, can, s, stream, f)
+	case next.err != nil:
+		return idle, abandon(stream, next.err)
+	case next.step.Header == nil:
+		return can.RollBackward(rollBackward(&next.step))
 	}
-	return can.RollForward(rollForward(step))
+	return can.RollForward(rollForward(&next.step))
 }
 
 // serveLater says that there is no step, waits for one, and gives it.
-func serveLater(ctx context.Context, can ResponderCanAwait, s *p2p.Session, f Follower) (idle ResponderIdle, err error) {
+func serveLater(ctx context.Context, can ResponderCanAwait, s *p2p.Session, stream p2p.Stream, f Follower) (idle ResponderIdle, err error) {
 	must, err := can.AwaitReply()
 	if err != nil {
 		return idle, err
 	}
-	step, err := p2p.Wait(ctx, s, func(tx *stm.Tx) *chain.Step { // a pointer, since what is waited for lies on the stack several times
-		step, _ := stm.Select(tx, func(tx *stm.Tx) (*chain.Step, error) { // it waits each time, and this saves the panic
-			if step, ok := f.Next(tx); ok {
-				return &step, nil
-			}
-			return nil, stm.ErrRetry
-		})
-		return step
+	next, err := p2p.Wait(ctx, s, func(tx *stm.Tx) *outcome {
+		next, _ := stm.Select(tx, func(tx *stm.Tx) (*outcome, error) { return nextOutcome(tx, f) }) // it waits each time, and this saves the panic
+		return next
 	})
 	switch {
 	case err != nil:
 		return idle, err
-	case step.Header == nil:
-		return must.RollBackward(rollBackward(step))
+	case next.err != nil:
+		return idle, abandon(stream, next.err)
+	case next.step.Header == nil:
+		return must.RollBackward(rollBackward(&next.step))
 	}
-	return must.RollForward(rollForward(step))
+	return must.RollForward(rollForward(&next.step))
+}
+
+// abandon resets the stream of a client that the follower cannot serve. An orderly close would look like a missing answer.
+func abandon(stream p2p.Stream, cause error) error {
+	stream.Reset(p2p.CodeShutdown)
+	return fmt.Errorf("chainsync: serving the next step: %w", cause)
 }
 
 func rollForward(s *chain.Step) *MsgRollForward { return &MsgRollForward{Header: s.Header, Tip: s.Tip} }

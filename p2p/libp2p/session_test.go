@@ -34,21 +34,21 @@ func (f follower) Intersect(tx *stm.Tx, points []chain.Point) (chain.Point, bool
 	return chain.Point{}, false
 }
 
-func (f follower) Next(tx *stm.Tx) (chain.Step, bool) {
+func (f follower) Next(tx *stm.Tx) (chain.Step, error) {
 	all, has := f.chain.Get(tx), f.has.Get(tx)
 	at, _ := has.Intersect(all)
 	if at != has.Tip().Point {
 		has, _ = has.RollbackTo(at)
 		f.has.Set(tx, has)
-		return chain.Step{To: at, Tip: all.Tip()}, true
+		return chain.Step{To: at, Tip: all.Tip()}, nil
 	}
 	if has.Len() == all.Len() {
-		return chain.Step{}, false
+		return chain.Step{}, stm.ErrRetry
 	}
 	h := all.At(has.Len())
 	has, _ = has.Append(h)
 	f.has.Set(tx, has)
-	return chain.Step{Header: h, To: h.Point(), Tip: all.Tip()}, true
+	return chain.Step{Header: h, To: h.Point(), Tip: all.Tip()}, nil
 }
 
 // grow appends n headers, of slots that fork tells apart.

@@ -102,7 +102,7 @@ func (young) OpenSnapshot(context.Context, int) (chain.Snapshot, error) {
 	return chain.Snapshot{}, errors.New("none")
 }
 func (young) Intersect(*stm.Tx, []chain.Point) (p chain.Point, ok bool) { return p, false }
-func (young) Next(*stm.Tx) (s chain.Step, ok bool)                      { return s, false }
+func (young) Next(*stm.Tx) (s chain.Step, err error)                    { return s, stm.ErrRetry }
 func (young) Range(context.Context, chain.Point, chain.Point) iter.Seq2[chain.Block, error] {
 	return func(func(chain.Block, error) bool) {}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/blockfetch"
 	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/relay"
 	"github.com/synodkit/synod/registry"
@@ -32,6 +33,7 @@ type pair struct {
 	config       relay.Config // of our node
 	inbound      bool         // the peer dials, so it is not trusted
 	withholds    bool         // the peer sends no body
+	declines     bool         // the peer says that it has no body
 
 	relay    *relay.Relay
 	failures error // of our sessions
@@ -72,9 +74,21 @@ func (p *pair) connect() {
 			Serve:    func(ctx context.Context, _ p2p.Conn) error { return env.Sleep(ctx, time.Hour) },
 		}
 	}
+	if p.declines {
+		theirs.Sessions[1].Serve = declineAll
+	}
 	p.scope.Go("ours", func(ctx context.Context) error { return mesh.Run(ctx, ours) })
 	p.scope.Go("theirs", func(ctx context.Context) error { return mesh.Run(ctx, theirs) })
 }
+
+// noBlocks is a blockfetch.Source without any block.
+type noBlocks struct{}
+
+func (noBlocks) Range(context.Context, chain.Point, chain.Point) iter.Seq2[chain.Block, error] {
+	return func(func(chain.Block, error) bool) {}
+}
+
+func declineAll(ctx context.Context, c p2p.Conn) error { return blockfetch.Serve(ctx, c, noBlocks{}) }
 
 // extend adds blocks with a body of the given size. Chains share them if the sizes are the same.
 func (p *pair) extend(c *chainsel.Chain[int], count, size int) {
@@ -219,15 +233,16 @@ func TestPrunedPeerNamesTheSetting(t *testing.T) {
 	})
 }
 
-func TestShortRangesNameTheSetting(t *testing.T) {
-	withPair(t, chainsel.Config[int]{K: 8, RangeMax: 4}, func(p *pair) {
+func TestDecliningPeerIsReported(t *testing.T) {
+	withPair(t, chainsel.Config[int]{K: 8}, func(p *pair) {
+		p.declines = true
 		p.extend(p.theirs, 40, 0)
 		p.connect()
 		p.heightAfter(45 * time.Second)
 		assert.NoError(t, p.failures, "one refusal proves nothing")
 		assert.Less(t, p.heightAfter(20*time.Second), 40)
 		assert.ErrorIs(t, p.failures, chainsel.ErrNotFound)
-		assert.ErrorContains(t, p.failures, "Config.RangeMax")
+		assert.ErrorContains(t, p.failures, "declines to send")
 		assert.False(t, p.blamed())
 	})
 }

@@ -22,8 +22,7 @@
 //   - a *chainsync.DeepForkError: the chains fork more than K blocks back, so the nodes stay apart;
 //   - [ErrLookahead]: the peer's chain wins, if at all, more than K+64 blocks beyond our tip;
 //   - chainsel.ErrLimit: the fork exceeds chainsel.Config.VolatileBytesMax and StagedBytesMax, or VolatileMax;
-//   - chainsel.ErrNotFound: the peer has pruned blocks that this node needs, or has declined them for 30 s,
-//     as it does if its chainsel.Config.RangeMax is below 256;
+//   - chainsel.ErrNotFound: the peer has pruned blocks that this node needs, or has declined them for 30 s;
 //   - a header is more than 30 s early by Config.SlotStart.
 //
 // # Limits

@@ -37,8 +37,8 @@ func (b *blocks) watchProgress(ctx context.Context, peer p2p.PeerID) error {
 			return err
 		}
 		if now.declined && now == before { // a correct peer also declines for a moment, after it has switched
-			return fmt.Errorf("%w: peer %s declines to send the blocks that it has announced, and this node stays at block %d; "+
-				"check that its chainsel.Config.RangeMax is at least 256", chainsel.ErrNotFound, peer, now.ours.BlockNo)
+			return fmt.Errorf("%w: peer %s declines to send the blocks that it has announced, and this node stays at block %d",
+				chainsel.ErrNotFound, peer, now.ours.BlockNo)
 		}
 		before = now
 	}

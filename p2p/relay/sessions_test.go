@@ -70,13 +70,13 @@ func TestBetterChainIsKeptWhileItsBodiesAreOnlyLate(t *testing.T) {
 }
 
 func TestOnlyTheDecliningPeerIsGivenUp(t *testing.T) {
-	withPair(t, chainsel.Config[int]{K: 8, RangeMax: 4}, func(p *pair) {
+	withPair(t, chainsel.Config[int]{K: 8}, func(p *pair) {
 		p.extend(p.theirs, 40, 0)
 		r, theirs := relay.New(p.scope, p.ours, relay.Config{}), relay.Blocks(p.scope, p.theirs)
 		other := p.pipe(r.Sessions[0].Start, theirs[0].Serve, p2p.Conn{Peer: "other"})
 		declining := p.pipe(r.Sessions[0].Start, theirs[0].Serve, p2p.Conn{Peer: "declining"})
 		p.heightAfter(time.Millisecond) // so that no check falls on the instant of a retry
-		p.pipe(r.Sessions[1].Start, theirs[1].Serve, p2p.Conn{Peer: "declining"})
+		p.pipe(r.Sessions[1].Start, declineAll, p2p.Conn{Peer: "declining"})
 		p.heightAfter(59 * time.Second)
 		assert.NoError(t, *declining)
 		p.heightAfter(2 * time.Second)
@@ -86,7 +86,8 @@ func TestOnlyTheDecliningPeerIsGivenUp(t *testing.T) {
 }
 
 func TestDecliningPeerIsKeptWhileOurChainGrows(t *testing.T) {
-	withPair(t, chainsel.Config[int]{K: 8, RangeMax: 4}, func(p *pair) {
+	withPair(t, chainsel.Config[int]{K: 8}, func(p *pair) {
+		p.declines = true
 		p.extend(p.theirs, 40, 0)
 		p.connect()
 		for range 4 {
