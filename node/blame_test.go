@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
@@ -35,7 +34,7 @@ func fateOfPublicPeer(t *testing.T, wrap func(node.Network) node.Network, act fu
 			if err != nil {
 				return err
 			}
-			cfg.Key = sign.PrivateKey{}
+			mute(&cfg)
 			cfg.Network = wrap(cfg.Network)
 			cfg.Trace.Peer = func(_ context.Context, e node.PeerEvent) {
 				if fate.violation == nil {

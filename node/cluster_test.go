@@ -52,6 +52,11 @@ func (c *cluster) start(ctx context.Context, s *registry.Scope, i int, change fu
 	if change != nil {
 		change(&cfg)
 	}
+	if cfg.Store != c.w.At[i].Store {
+		if err := rebind(&cfg, cfg.Engine.Key); err != nil {
+			return err
+		}
+	}
 	c.nodes[i], err = c.w.Launch(ctx, s, i, cfg)
 	return err
 }

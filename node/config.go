@@ -11,7 +11,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
@@ -59,7 +58,7 @@ type Ledger[S, X any] interface {
 	Body(s S, slot chain.Slot, txs []X) []byte
 }
 
-// Config describes a node whose ledger has states of type S and transactions of type X. Genesis, K, Ledger, Store, Network and Peers have no default.
+// Config describes a node whose ledger has states of type S and transactions of type X. Genesis, K, Ledger, Engine, Store, Network and Peers have no default.
 type Config[S, X any] struct {
 	Genesis chain.Genesis
 	K       int // no rollback is deeper, in blocks
@@ -119,13 +118,12 @@ type Config[S, X any] struct {
 	// With that default, Trusted leaves out light and former validators.
 	Account account.Config
 
-	// Engine is the consensus protocol. The default is RoundRobin with Key.
+	// Engine is the consensus protocol, and holds the validator's key. hosted.New makes one.
 	Engine *Engine
 
 	Prefer chainsel.Order // among the chains of leaders by turn; default [chainsel.Longest]
 
-	Key          sign.PrivateKey // of a leader of the genesis; without one the node follows only. An Engine has its own
-	BodyBytesMax int             // of the transactions in a block it forges, default 256 KiB
+	BodyBytesMax int // of the transactions in a block it forges, default 256 KiB
 
 	// Mempool bounds the pool. TxBytesMax is here at most BodyBytesMax, since a transaction that fits into no block would stay in the way of all others,
 	// and at most txsubmission.TxBytesMax, since a larger one would not travel; default 64 KiB, or as much as those and BytesMax allow.
@@ -216,14 +214,6 @@ func (c *settings) complete() error {
 		return fmt.Errorf("node: Config.Mempool.TxBytesMax is %d instead of 1 to %d", c.Mempool.TxBytesMax, tx)
 	case c.RetryMin < 0 || c.RetryMax < c.RetryMin:
 		return fmt.Errorf("node: Config.RetryMax is %v and RetryMin %v", c.RetryMax, c.RetryMin)
-	}
-	return c.completeEngine()
-}
-
-func (c *settings) completeEngine() (err error) {
-	if c.Engine == nil {
-		c.Engine, err = RoundRobin(RoundRobinConfig{Genesis: c.Genesis, Key: c.Key, Store: c.Store, Tracer: c.Trace.Forger})
-		return err
 	}
 	return c.Engine.validate()
 }

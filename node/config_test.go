@@ -5,6 +5,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/store"
 )
 
 func TestInvalidConfigIsNamedAndWritesNothing(t *testing.T) {
@@ -28,7 +29,7 @@ func TestInvalidConfigIsNamedAndWritesNothing(t *testing.T) {
 			{"Config.Mempool.TxBytesMax is 1001", func(c *settings) { c.BodyBytesMax, c.Mempool.TxBytesMax = 1000, 1001 }},
 			{"node: Config.RetryMax is 10s and RetryMin -1ns", func(c *settings) { c.RetryMin = -1 }},
 			{"node: Config.RetryMax is 1ns", func(c *settings) { c.RetryMin, c.RetryMax = 2, 1 }},
-			{"Config.Key", func(c *settings) { c.Engine, c.Key = nil, rigKey(7) }},
+			{"Config.Engine is missing: make one with hosted.New", func(c *settings) { c.Engine = nil }},
 			{"Engine.Name is missing", func(c *settings) { c.Engine.Name = "" }},
 			{"Engine.Run is missing", func(c *settings) { c.Engine.Run = nil }},
 			{"Engine.Forks needs", func(c *settings) { c.Engine.Forks = new(Forks) }},
@@ -48,5 +49,18 @@ func TestInvalidConfigIsNamedAndWritesNothing(t *testing.T) {
 
 		_, err = RoundRobin(RoundRobinConfig{Genesis: r.genesis, Key: rigKey(0)})
 		r.ErrorContains(err, "RoundRobinConfig.Store is missing")
+		_, err = RoundRobin(RoundRobinConfig{Genesis: r.genesis, Key: rigKey(7), Store: store.NewMemory()})
+		r.ErrorContains(err, "RoundRobinConfig.Key")
+	})
+}
+
+func TestJoinWithoutAnEngineWritesNothing(t *testing.T) {
+	runRig(t, func(r *rig) {
+		cfg := r.config(func(c *settings) { c.Engine = nil })
+		_, err := joinErased(r.ctx, cfg)
+		r.ErrorIs(err, ErrNoEngine)
+		for entry := range cfg.Store.Scan(nil, nil) {
+			r.FailNow("the store was written", "%q", entry.Key)
+		}
 	})
 }

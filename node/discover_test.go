@@ -207,7 +207,7 @@ func (w world) visit(ctx context.Context, n *replica, id p2p.PeerID) error {
 	err = scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 		s.Go("puppet", func(ctx context.Context) error { return p.answer(ctx, s) })
 		err := p.greet(ctx)
-		for _, protocol := range node.Protocols(nil)[1:] {
+		for _, protocol := range new(node.Engine).Protocols()[1:] {
 			if err == nil {
 				_, err = p.open(ctx, protocol)
 			}

@@ -21,7 +21,7 @@
 // These tasks serve until the scope is cancelled or one of them fails: a body that returns nil after Start waits for that. A program that
 // is to end its node itself runs it in a daemon, as examples/minichain does.
 //
-// Config.Engine is the consensus protocol, by default [RoundRobin]. It acts on the node's [Tree]. An
+// Config.Engine is the consensus protocol, and is required. It acts on the node's [Tree]. An
 // [Engine] with [Forks] signs blocks and leaves chainsync, blockfetch and selection to the node. Any
 // other decides block by block over its own sessions; package hosted makes one from each protocol of
 // the consensus host. With [Finality] the node serves certificates, as a light.Source.

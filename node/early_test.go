@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
@@ -41,7 +40,7 @@ func TestEarlyBlock(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			cfg.Key = sign.PrivateKey{}
+			mute(&cfg)
 			n, err := node.Start(ctx, s, cfg)
 			if err != nil {
 				return err

@@ -103,7 +103,7 @@ func eraseSettings[S, X any](c Config[S, X]) *settings {
 		JoinBlock: c.JoinBlock, JoinBlockFrom: c.JoinBlockFrom, CatchUp: c.CatchUp,
 		JoinValidators: c.JoinValidators, Dial: c.Dial, Targets: c.Targets, Account: c.Account,
 		PrivatePeers: c.PrivatePeers, PeersDir: c.PeersDir,
-		Engine: c.Engine, Prefer: c.Prefer, Key: c.Key, BodyBytesMax: c.BodyBytesMax,
+		Engine: c.Engine, Prefer: c.Prefer, BodyBytesMax: c.BodyBytesMax,
 		HaltAt: c.HaltAt, RetainStates: c.RetainStates, ClaimStore: c.ClaimStore,
 		Mempool: c.Mempool, RetryMin: c.RetryMin, RetryMax: c.RetryMax, Trace: c.Trace,
 		Health: c.Health, ValidatorName: c.ValidatorName, Supplies: c.Supplies,

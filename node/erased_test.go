@@ -7,7 +7,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/internal/erase/erasetest"
 	"github.com/synodkit/synod/store"
@@ -16,7 +15,7 @@ import (
 func TestErasingKeepsEveryConfigField(t *testing.T) {
 	cfg := Config[int, int]{
 		Ledger: struct{ Ledger[int, int] }{}, States: struct{ ledger.States[int] }{}, Store: store.NewMemory(),
-		Network: struct{ Network }{}, Prefer: chainsel.Longest{}, Key: sign.KeyFromSeed([32]byte{1}),
+		Network: struct{ Network }{}, Prefer: chainsel.Longest{},
 	}
 	require.Empty(t, erasetest.LostFields(cfg, func(c Config[int, int]) Config[any, any] { return eraseSettings(c).Config }))
 	require.Zero(t, eraseSettings(cfg).extensions, "the ledger has no optional interface")

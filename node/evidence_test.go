@@ -51,7 +51,9 @@ func TestEquivocation(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				twin.Key = key(1)
+				if err := rebind(&twin, key(1)); err != nil {
+					return err
+				}
 				if i == 2 {
 					twin.Ledger = terse{}
 				}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/registry"
@@ -21,12 +20,9 @@ func ExampleStart() {
 		return scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 			var nodes []*replica
 			for i, dials := range [][]int{{}, {0}} {
-				cfg, err := w.config(ctx, i, dials...)
+				cfg, err := w.config(ctx, i, dials...) // its Engine is node.RoundRobin, with a key only for the leader
 				if err != nil {
 					return err
-				}
-				if i > 0 {
-					cfg.Key = sign.PrivateKey{}
 				}
 				n, err := node.Start(ctx, s, cfg)
 				if err != nil {

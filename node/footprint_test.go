@@ -16,7 +16,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
@@ -124,12 +123,16 @@ func whole(ctx context.Context, s *registry.Scope) (int, error) {
 	genesis := nodetest.Genesis(env.Now(ctx), 1)
 	var nodes []*replica
 	return mesh(ctx, s, func(h host.Host) error {
-		net, err := libp2p.Bind(s, h, libp2p.Config{Protocols: node.Protocols(nil)})
+		engine, err := node.RoundRobin(node.RoundRobinConfig{Genesis: genesis})
+		if err != nil {
+			return err
+		}
+		net, err := libp2p.Bind(s, h, libp2p.Config{Protocols: engine.Protocols()})
 		if err != nil {
 			return err
 		}
 		n, err := node.Start(ctx, s, config{
-			Genesis: genesis, K: 10, Ledger: registers{}, Store: store.NewMemory(), Network: net, Peers: peers.NewLedger(peers.Config{}), Key: sign.PrivateKey{},
+			Genesis: genesis, K: 10, Ledger: registers{}, Store: store.NewMemory(), Network: net, Peers: peers.NewLedger(peers.Config{}), Engine: engine,
 		})
 		nodes = append(nodes, n)
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
@@ -147,7 +148,7 @@ type joined struct {
 // joining starts three nodes that carry writes, lets them make a chain, and has a fourth join by the peers given.
 func joining(ctx context.Context, change func(i int, cfg *config), by ...int) (j joined, err error) {
 	c := newCluster(ctx, 4)
-	c.w.Genesis.Keys = c.w.Genesis.Keys[:3]
+	c.w.Genesis.Keys, c.w.At[3].Key = c.w.Genesis.Keys[:3], sign.PrivateKey{}
 	err = scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 		for i := range 3 {
 			if err := c.start(ctx, s, i, func(cfg *config) { snapshots(cfg); change(i, cfg) }); err != nil {
@@ -165,7 +166,6 @@ func joining(ctx context.Context, change func(i int, cfg *config), by ...int) (j
 		if err != nil {
 			return err
 		}
-		mute(&cfg)
 		applied := snapshots(&cfg)
 		cfg.Trace.Peer = func(_ context.Context, e node.PeerEvent) {
 			if e.Kind == node.Unreached {
@@ -263,7 +263,6 @@ func TestJoinWithoutSnapshots(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			mute(&cfg)
 			cfg.Encode, cfg.Decode = encodeState, func(io.Reader, chain.Block) (state, error) { return state{}, errRoot }
 			asked := 0
 			cfg.Trace.Peer = func(_ context.Context, e node.PeerEvent) {
@@ -306,7 +305,6 @@ func TestJoinDialsTogether(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		mute(&cfg)
 		snapshots(&cfg)
 		cfg.Network = far{cfg.Network}
 		if err := env.Sleep(ctx, time.Duration(cfg.K+1)*cfg.Genesis.SlotLength); err != nil {

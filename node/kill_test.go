@@ -41,6 +41,9 @@ func (w world) loner(ctx context.Context, s *registry.Scope, dir string, change 
 	}
 	snapshots(&cfg)
 	cfg.Store = db
+	if err := rebind(&cfg, key(0)); err != nil {
+		return nil, err
+	}
 	change(&cfg)
 	return node.Start(ctx, s, cfg)
 }

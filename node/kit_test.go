@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
@@ -48,14 +49,21 @@ func newWorld(ctx context.Context, keys int) world {
 	return w
 }
 
-// config is node i's, with its key and an empty store, which dials the nodes given.
+// config is node i's, with an empty store and the key of a leader if it is one, which dials the nodes given.
 func (w world) config(ctx context.Context, i int, dials ...int) (config, error) {
 	for len(w.At) <= slices.Max(append([]int{i}, dials...)) {
 		w.Add()
 	}
 	w.Wipe(i)
-	w.At[i].Key, w.At[i].Dial = key(i), dials
+	w.At[i].Dial = dials
 	return w.Config(ctx, i)
+}
+
+// rebind gives cfg a new round-robin engine with a key. A test calls it when it has replaced the store,
+// in which the engine records what it signs.
+func rebind(cfg *config, key sign.PrivateKey) (err error) {
+	cfg.Engine, err = node.RoundRobin(node.RoundRobinConfig{Genesis: cfg.Genesis, Key: key, Store: cfg.Store})
+	return err
 }
 
 // note keeps what ended between honest nodes.

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/env"
@@ -93,7 +92,7 @@ func newMatrix(ctx context.Context, at int, all bool, disguise func(store.Store)
 			if x.disguise != nil {
 				cfg.Store = x.disguise(cfg.Store)
 			}
-			if !cfg.Key.IsZero() {
+			if !cfg.Engine.Key.IsZero() {
 				cfg.Store = witness{cfg.Store, m.signedOnce}
 			}
 		}
@@ -379,7 +378,7 @@ func (x *matrix) keepUp(ctx context.Context, i int) error {
 			plant := m.plant
 			m.Disk = simdisk.New(simdisk.Config{WriteTime: time.Millisecond, SyncTime: 5 * time.Millisecond})
 			m.plant = func(ctx context.Context, s *registry.Scope, cfg *config) {
-				cfg.Key = sign.PrivateKey{}
+				mute(cfg)
 				plant(ctx, s, cfg)
 			}
 			err = stm.Do(ctx, func(tx *stm.Tx) error {

@@ -22,7 +22,11 @@ import (
 )
 
 // mute takes a node's key: it forges nothing.
-func mute(c *config) { c.Key = sign.PrivateKey{} }
+func mute(c *config) {
+	if err := rebind(c, sign.PrivateKey{}); err != nil {
+		panic(err) // without a key, only an invalid genesis fails
+	}
+}
 
 // pending are the ids in a node's pool, in their order.
 func pending(tx *stm.Tx, n *replica) (ids []chain.Hash) {
@@ -206,14 +210,13 @@ func TestTightPools(t *testing.T) {
 		r := sim.Run(seed, func(ctx context.Context) error {
 			c := newCluster(ctx, 3)
 			c.w.Genesis.Keys, c.pace = c.w.Genesis.Keys[:1], 50*time.Millisecond
+			c.w.At[1].Key, c.w.At[2].Key = sign.PrivateKey{}, sign.PrivateKey{}
 			return scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 				for i := range c.nodes {
 					if err := c.start(ctx, s, i, func(cfg *config) {
 						cfg.Mempool = mempool.Limits{CountMax: 16, LocalMax: 12}
 						if i == 0 {
 							cfg.Mempool = mempool.Limits{CountMax: 4, LocalMax: 2}
-						} else {
-							mute(cfg)
 						}
 					}); err != nil {
 						return err

@@ -23,12 +23,12 @@ type RoundRobinConfig struct {
 	Tracer  trace.Tracer[leaderschedule.Event] // default: the node's Tracers.Forger
 }
 
-// RoundRobin returns the engine "leaderschedule", the default: the keys of the genesis sign blocks
-// in turn, whatever the ledger's stake.
+// RoundRobin returns the engine "leaderschedule": the keys of the genesis sign blocks in turn,
+// whatever the ledger's stake. Each side of a long partition finalizes a history of its own.
 func RoundRobin(c RoundRobinConfig) (*Engine, error) {
 	schedule, err := leaderschedule.New(c.Genesis)
 	if err != nil {
-		return nil, fmt.Errorf("node: Config.Genesis: %w", err)
+		return nil, fmt.Errorf("node: RoundRobinConfig.Genesis: %w", err)
 	}
 	forks := &Forks{
 		CheckHeader: schedule.CheckHeader,
@@ -49,7 +49,7 @@ func RoundRobin(c RoundRobinConfig) (*Engine, error) {
 	}
 	signer, err := leaderschedule.OpenSigner(schedule, c.Key, c.Store)
 	if errors.Is(err, leaderschedule.ErrNotLeader) {
-		return nil, fmt.Errorf("node: Config.Key: %w", err)
+		return nil, fmt.Errorf("node: RoundRobinConfig.Key: %w", err)
 	}
 	if err != nil {
 		return nil, err

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/synodkit/synod/internal/origin"
@@ -33,11 +32,7 @@ type Session struct {
 	Optional bool
 }
 
-// Protocols returns the full identifiers of what a node serves, which its network must accept. e is
-// Config.Engine, and may be nil as it may there.
-func Protocols(e *Engine) []string { return cmp.Or(e, new(Engine)).Protocols() }
-
-// Protocols is [Protocols] for a node with this engine.
+// Protocols returns the full identifiers of what a node with this engine serves, which its network must accept.
 func (e *Engine) Protocols() []string {
 	var out []string
 	for _, x := range e.Sessions {

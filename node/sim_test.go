@@ -108,6 +108,9 @@ func TestRestart(t *testing.T) {
 				return err
 			}
 			cfg1.Store = st
+			if err := rebind(&cfg1, key(1)); err != nil {
+				return err
+			}
 			second, err := node.Start(ctx, s, cfg1)
 			if err != nil {
 				return err

@@ -109,6 +109,9 @@ func (m *member) life(ctx context.Context) error {
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		if m.plant != nil {
 			m.plant(ctx, s, &cfg)
+			if err := rebind(&cfg, cfg.Engine.Key); err != nil {
+				return err
+			}
 		}
 		n, err := m.Launch(ctx, s, m.number, cfg)
 		if err != nil {

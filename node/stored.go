@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -9,14 +8,9 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// InitStore does what [Start] does first: it binds an empty store to a genesis and a consensus
-// engine (nil for round-robin leaders), or checks a used store against them. Call it if you write
-// keys of your own before Start, which refuses an unbound store that is not empty.
-func InitStore(ctx context.Context, st store.Store, g chain.Genesis, e *Engine) error {
-	return cmp.Or(e, &Engine{Name: leadersByTurn}).InitStore(ctx, st, g)
-}
-
-// InitStore is [InitStore] for a node with this engine.
+// InitStore does what [Start] does first: it binds an empty store to a genesis and this engine, or
+// checks a used store against them. Call it if you write keys of your own before Start, which
+// refuses an unbound store that is not empty.
 func (e *Engine) InitStore(ctx context.Context, st store.Store, g chain.Genesis) error {
 	return checkIdentity(ctx, st, g, e.Name)
 }

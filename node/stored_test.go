@@ -30,7 +30,7 @@ func TestAcknowledgedRecordsSurviveAPowerLoss(t *testing.T) {
 				r.NoError(err, "%s: %q", what, entry.Key)
 			}
 		}
-		r.NoError(InitStore(r.ctx, st, r.genesis, nil))
+		r.NoError(votingEngine().InitStore(r.ctx, st, r.genesis))
 		survives("the identity")
 
 		claims, err := openStoreClaims(st, r.genesis.Hash())

@@ -37,9 +37,11 @@ func withDiskNodes(t *testing.T, ctx context.Context, g chain.Genesis, stores []
 			require.NoError(t, err)
 			l, initial, err := coin.OpenLedger(ctx, g, st)
 			require.NoError(t, err)
+			engine, err := node.RoundRobin(node.RoundRobinConfig{Genesis: g, Key: sign.KeyFromSeed([32]byte{byte(i + 1)}), Store: st})
+			require.NoError(t, err)
 			n, err := node.Start(ctx, s, node.Config[coin.State, coin.Transfer]{
 				Genesis: g, K: 8, Ledger: l, Initial: initial, Store: st, Network: at, Peers: peers.NewLedger(peers.Config{}),
-				Key: sign.KeyFromSeed([32]byte{byte(i + 1)}), Dial: dial, RetryMax: time.Second,
+				Engine: engine, Dial: dial, RetryMax: time.Second,
 				States: l.States(), Encode: coin.EncodeState, Decode: l.Decoder(ctx), SnapshotEvery: 2,
 			})
 			require.NoError(t, err)

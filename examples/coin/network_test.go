@@ -63,9 +63,14 @@ func start(ctx context.Context, s *registry.Scope, net *simnet.Net, g chain.Gene
 		if err != nil {
 			return nil, err
 		}
+		st := store.NewMemory()
+		engine, err := node.RoundRobin(node.RoundRobinConfig{Genesis: g, Key: sign.KeyFromSeed([32]byte{byte(i + 1)}), Store: st})
+		if err != nil {
+			return nil, err
+		}
 		running, err := node.Start(ctx, s, node.Config[coin.State, coin.Transfer]{
-			Genesis: g, K: 50, Ledger: ledger, Initial: initial, Store: store.NewMemory(), Network: at, Peers: peers.NewLedger(peers.Config{}),
-			Key: sign.KeyFromSeed([32]byte{byte(i + 1)}), Dial: dial,
+			Genesis: g, K: 50, Ledger: ledger, Initial: initial, Store: st, Network: at, Peers: peers.NewLedger(peers.Config{}),
+			Engine: engine, Dial: dial,
 		})
 		if err != nil {
 			return nil, err

@@ -16,9 +16,11 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/consensus/leaderschedule"
+	consensushost "github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/p2p/peers"
@@ -49,11 +51,14 @@ func run(ctx context.Context, out io.Writer) error {
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		replicas := make([]replica, len(keys))
 		for i, key := range keys {
-			cfg := configOf(genesis, key)
+			cfg, err := configOf(genesis, key)
+			if err != nil {
+				return err
+			}
 			for _, older := range replicas[:i] {
 				cfg.Dial = append(cfg.Dial, older.address)
 			}
-			err := s.Daemon(ctx, fmt.Sprintf("node%d", i), func(ctx context.Context, ready func()) error {
+			err = s.Daemon(ctx, fmt.Sprintf("node%d", i), func(ctx context.Context, ready func()) error {
 				return serve(ctx, cfg, func(r replica) { replicas[i] = r; ready() })
 			})
 			if err != nil {
@@ -72,10 +77,10 @@ func run(ctx context.Context, out io.Writer) error {
 	})
 }
 
-// genesisAt is what all nodes must agree on, and the keys of its three leaders.
+// genesisAt is what all nodes must agree on, and the keys of its four validators.
 func genesisAt(start time.Time) (chain.Genesis, []sign.PrivateKey) {
 	g := chain.Genesis{Network: "minichain", Start: start.UTC().Truncate(time.Millisecond), SlotLength: 200 * time.Millisecond}
-	keys := make([]sign.PrivateKey, 3) // drawn from no source of chance: a network in earnest uses sign.GenerateKey
+	keys := make([]sign.PrivateKey, 4) // drawn from no source of chance: a network in earnest uses sign.GenerateKey
 	for i := range keys {
 		keys[i] = sign.KeyFromSeed([32]byte{byte(i + 1)})
 		public := keys[i].Public()
@@ -84,18 +89,20 @@ func genesisAt(start time.Time) (chain.Genesis, []sign.PrivateKey) {
 	return g, keys
 }
 
-func configOf(g chain.Genesis, key sign.PrivateKey) node.Config[names, claim] {
+func configOf(g chain.Genesis, key sign.PrivateKey) (node.Config[names, claim], error) {
+	st := store.NewMemory() // the engine and the node share one store
+	engine, err := hosted.New(tendermint.Protocol(), hosted.Config{Genesis: g, Key: key, Store: st})
 	return node.Config[names, claim]{
-		Genesis: g, Key: key, K: 100, // blocks more than K deep are final
-		Ledger: newLedger(g), Initial: names{}, Store: store.NewMemory(), Peers: peers.NewLedger(peers.Config{}),
+		Genesis: g, Engine: engine, K: 100, // a block is final at once; K bounds the states in memory
+		Ledger: newLedger(g), Initial: names{}, Store: st, Peers: peers.NewLedger(peers.Config{}),
 		Trace: tracers(slog.LevelWarn),
-	}
+	}, err
 }
 
 // tracers tell on standard error what goes wrong; from slog.LevelDebug on also who comes and goes, and whom a node cannot reach.
 func tracers(level slog.Level) node.Tracers {
 	log := slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})
-	return node.Tracers{Peer: logsink.To[node.PeerEvent](log, "peer"), Forger: logsink.To[leaderschedule.Event](log, "forger")}
+	return node.Tracers{Peer: logsink.To[node.PeerEvent](log, "peer"), Consensus: logsink.To[consensushost.Event](log, "consensus")}
 }
 
 // serve runs a node until ctx ends.
@@ -107,7 +114,7 @@ func serve(ctx context.Context, cfg node.Config[names, claim], up func(replica))
 		if err != nil {
 			return err
 		}
-		network, err := libp2p.Bind(s, h.Value(), libp2p.Config{Protocols: node.Protocols(nil), Refuse: func(p p2p.PeerID) bool {
+		network, err := libp2p.Bind(s, h.Value(), libp2p.Config{Protocols: cfg.Engine.Protocols(), Refuse: func(p p2p.PeerID) bool {
 			refused, err := stm.Query(ctx, func(tx *stm.Tx) bool { return cfg.Peers.Refused(tx, p) })
 			return refused || err != nil
 		}})
@@ -124,7 +131,7 @@ func serve(ctx context.Context, cfg node.Config[names, claim], up func(replica))
 	})
 }
 
-// submit gives each node a claim of its key: two of them for the same name.
+// submit gives three nodes a claim of their keys: two of them for the same name.
 func submit(ctx context.Context, l ledger, replicas []replica, keys []sign.PrivateKey) error {
 	for i, name := range []string{"alice", "alice", "bob"} {
 		raw, err := l.sign(keys[i], name)

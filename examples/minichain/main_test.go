@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
-// Three nodes agree on one of the rivals, and the program ends by itself and leaves nothing.
+// The nodes agree on one of the rivals, and the program ends by itself and leaves nothing.
 func TestRun(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -17,7 +17,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// The same nodes in a simulation. Two sides of a partition give one name to two owners; once it has healed, all agree on one of them.
+// The same nodes in a simulation. A node that is cut off decides nothing, so its claim loses to the rival; once the partition has healed, it agrees.
 func TestRivalsAcrossAPartition(t *testing.T) {
 	for seed := range uint64(20) {
 		r := sim.Run(seed, func(ctx context.Context) error {
@@ -34,11 +34,14 @@ func rivals(ctx context.Context, s *registry.Scope) error {
 	net, replicas := simnet.New(simnet.Config{Latency: 20 * time.Millisecond}), make([]replica, len(keys))
 	for i, key := range keys {
 		name := fmt.Sprintf("node%d", i)
-		network, err := net.Join(ctx, p2p.PeerID(name), simnet.NodeConfig{Protocols: node.Protocols(nil), StreamsPeerMax: 32})
+		cfg, err := configOf(genesis, key)
 		if err != nil {
 			return err
 		}
-		cfg := configOf(genesis, key)
+		network, err := net.Join(ctx, p2p.PeerID(name), simnet.NodeConfig{Protocols: cfg.Engine.Protocols()})
+		if err != nil {
+			return err
+		}
 		cfg.Network = network
 		for _, older := range replicas[:i] {
 			cfg.Dial = append(cfg.Dial, older.address)
@@ -57,7 +60,7 @@ func rivals(ctx context.Context, s *registry.Scope) error {
 	}
 	if err := stm.Do(ctx, func(tx *stm.Tx) error {
 		here, there := replicas[0].Selection(tx).State, replicas[1].Selection(tx).State
-		tx.Check(len(here) == 1 && len(there) == 2 && here["alice"] != there["alice"])
+		tx.Check(len(here) == 0 && len(there) == 2 && there["alice"] == keys[1].Public())
 		return nil
 	}); err != nil {
 		return err

@@ -36,7 +36,7 @@ func TestNodesMeetThroughTheDHT(t *testing.T) {
 		news, namespace := w.gossip(hosts...), "synod/"+w.genesis.Hash().String()
 		var nodes []replica
 		for i, h := range hosts {
-			n := w.start(h, config{Key: leaderKey(i), Targets: governor.Targets{Known: 20, Established: 2, Active: 4}})
+			n := w.startLeader(h, leaderKey(i), config{Targets: governor.Targets{Known: 20, Established: 2, Active: 4}})
 			discovery := routing.NewRoutingDiscovery(w.dht(h, bootstrap))
 			w.scope.Go("discover", func(ctx context.Context) error {
 				return n.net.Discover(ctx, libp2p.DiscoveryConfig{

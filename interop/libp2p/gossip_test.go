@@ -90,7 +90,7 @@ func TestFourNodesConvergeBesideGossipsub(t *testing.T) {
 			var nodes []replica
 			var earlier []string
 			for i, h := range hosts {
-				nodes = append(nodes, w.start(h, config{Key: leaderKey(i), Dial: earlier}))
+				nodes = append(nodes, w.startLeader(h, leaderKey(i), config{Dial: earlier}))
 				earlier = append(earlier, nodes[i].net.Addrs()...)
 			}
 			for range 6 {

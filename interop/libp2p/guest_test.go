@@ -46,7 +46,7 @@ func TestStrangersGetOneHandshakeAndNoPlace(t *testing.T) {
 		require.Empty(t, query(w, n.Known))
 
 		w.during(func(w world) { // a stranger starts a node on the connection that it has
-			w.converge(5, w.start(late, config{Key: leaderKey(0)}), n)
+			w.converge(5, w.startLeader(late, leaderKey(0), config{}), n)
 			require.EqualValues(t, strangers, handshakes.Load())
 		})
 		w.await("the stopped node's place", func(tx *stm.Tx) bool { return len(n.Known(tx)) == 0 })
@@ -62,7 +62,7 @@ func TestDialledStrangerFreesItsPlace(t *testing.T) {
 			Targets: governor.Targets{Known: 20, Established: 1, Active: 1},
 			Trace:   count(&unreached, func(e node.PeerEvent) bool { return e.Kind == node.Unreached && errors.Is(e.Err, p2p.ErrProtocol) }),
 		})
-		stranger, leader := w.host(), w.start(w.host(), config{Key: leaderKey(0)})
+		stranger, leader := w.host(), w.startLeader(w.host(), leaderKey(0), config{})
 		require.NoError(t, n.Learn(w.ctx, fmt.Sprintf("%s/p2p/%s", stranger.Addrs()[0], stranger.ID())))
 		w.poll("the failed dial", func() bool { return unreached.Load() > 0 })
 		require.NoError(t, n.Learn(w.ctx, leader.net.Addrs()[0]))
@@ -74,8 +74,8 @@ func TestDialledStrangerFreesItsPlace(t *testing.T) {
 func TestNodesOfDifferentNetworksLeaveEachOtherAlone(t *testing.T) {
 	run(t, 1, func(w world) {
 		var mismatches atomic.Int32
-		a := w.start(w.host(), config{
-			Key: leaderKey(0), Trace: count(&mismatches, func(e node.PeerEvent) bool { return e.Kind == node.Mismatched }),
+		a := w.startLeader(w.host(), leaderKey(0), config{
+			Trace: count(&mismatches, func(e node.PeerEvent) bool { return e.Kind == node.Mismatched }),
 		})
 		w.genesis.Network = "another"
 		b := w.start(w.host(), config{})
@@ -92,7 +92,7 @@ func TestTrimSparesTheNodesPeers(t *testing.T) {
 	run(t, 1, func(w world) {
 		manager, err := connmgr.NewConnManager(1, 100, connmgr.WithGracePeriod(0))
 		require.NoError(t, err)
-		root := w.start(w.host(), config{Key: leaderKey(0)})
+		root := w.startLeader(w.host(), leaderKey(0), config{})
 		n := w.start(w.host(golibp2p.ConnectionManager(manager)), config{Dial: root.net.Addrs()})
 		inbound, stranger := w.start(w.host(), config{Dial: n.net.Addrs()}), w.host()
 		w.converge(2, root, n, inbound)
@@ -116,7 +116,7 @@ func TestSecondAndLongAddressesAreShared(t *testing.T) {
 		return
 	}
 	run(t, 1, func(w world) {
-		root := w.start(w.host(), config{Key: leaderKey(0), Targets: governor.Targets{Known: 20}})
+		root := w.startLeader(w.host(), leaderKey(0), config{Targets: governor.Targets{Known: 20}})
 		dial := []string{fmt.Sprintf("%s/p2p/%s", root.host.Addrs()[0], peer.ToCid(root.host.ID()))}
 		wrong := w.host().Addrs()
 		far := w.start(w.hostAt("/ip4/127.0.0.1/udp/0/quic-v1/webtransport",

@@ -107,14 +107,22 @@ type replica struct {
 	scores *peers.Ledger
 }
 
+// start starts a full node.
 func (w world) start(h host.Host, cfg config) replica {
+	return w.startLeader(h, sign.PrivateKey{}, cfg)
+}
+
+func (w world) startLeader(h host.Host, key sign.PrivateKey, cfg config) replica {
+	cfg.Genesis, cfg.K, cfg.Ledger, cfg.Store = w.genesis, 1000, slots{}, store.NewMemory()
+	engine, err := node.RoundRobin(node.RoundRobinConfig{Genesis: cfg.Genesis, Key: key, Store: cfg.Store})
+	require.NoError(w, err)
+	cfg.Engine = engine
 	scores := peers.NewLedger(peers.Config{})
-	net, err := libp2p.Bind(w.scope, h, libp2p.Config{Protocols: node.Protocols(nil), Refuse: func(p p2p.PeerID) bool {
+	net, err := libp2p.Bind(w.scope, h, libp2p.Config{Protocols: engine.Protocols(), Refuse: func(p p2p.PeerID) bool {
 		refused, _ := stm.Query(context.Background(), func(tx *stm.Tx) bool { return scores.Refused(tx, p) })
 		return refused
 	}})
 	require.NoError(w, err)
-	cfg.Genesis, cfg.K, cfg.Ledger, cfg.Store = w.genesis, 1000, slots{}, store.NewMemory()
 	cfg.Network, cfg.Peers, cfg.RetryMin, cfg.RetryMax = net, scores, 10*time.Millisecond, 50*time.Millisecond
 	n, err := node.Start(w.ctx, w.scope, cfg)
 	require.NoError(w, err)

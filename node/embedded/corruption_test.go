@@ -33,9 +33,11 @@ func TestAnIdleNodeStopsWhenAReadFailsItsStore(t *testing.T) {
 		var db *pebble.DB
 		_, err = embedded.Start(ctx, s, embedded.Config{Dir: t.TempDir()}, func(st store.Store) (node.Config[coin.State, coin.Transfer], error) {
 			db = st.(*pebble.DB)
+			engine, err := node.RoundRobin(node.RoundRobinConfig{Genesis: g})
+			require.NoError(t, err)
 			ledger, initial, err := coin.NewLedger(g)
 			return node.Config[coin.State, coin.Transfer]{
-				Genesis: g, K: 10, Ledger: ledger, Initial: initial, Network: network, Peers: peers.NewLedger(peers.Config{}),
+				Genesis: g, Engine: engine, K: 10, Ledger: ledger, Initial: initial, Network: network, Peers: peers.NewLedger(peers.Config{}),
 			}, err
 		})
 		require.NoError(t, err)

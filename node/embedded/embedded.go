@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/damage"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node"
@@ -58,15 +57,14 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, c Config, configure
 	if err != nil {
 		return nil, err
 	}
+	if cfg.Engine == nil {
+		return nil, node.ErrNoEngine
+	}
 	cfg.Store = c.Store
 	cfg.PeersDir = cmp.Or(cfg.PeersDir, c.Dir)
 	cfg.ClaimStore = cfg.ClaimStore || c.GenerationFile != ""
 	cfg.Health = cmp.Or(cfg.Health, health.NewMonitor())
-	engine, err := c.engineOf(cfg.Genesis, cfg.Engine, cfg.Key)
-	if err != nil {
-		return nil, err
-	}
-	if err := c.guard(ctx, s, cfg.Genesis, engine); err != nil {
+	if err := c.guard(ctx, s, cfg.Genesis, cfg.Engine); err != nil {
 		return nil, err
 	}
 	metrics, err := c.observe(ctx, s, cfg.Health, &cfg.Trace)
@@ -127,14 +125,6 @@ func adviseAtEnd(s *registry.Scope, st store.Store) error {
 	}
 	_, err := registry.Acquire(s, "corrupt store", func(context.Context) (store.Store, error) { return st, nil }, advise)
 	return err
-}
-
-// engineOf returns an engine with the name and the key of the one that node.Start will run.
-func (c *Config) engineOf(g chain.Genesis, e *node.Engine, key sign.PrivateKey) (*node.Engine, error) {
-	if e != nil {
-		return e, nil
-	}
-	return node.RoundRobin(node.RoundRobinConfig{Genesis: g, Key: key, Store: c.Store})
 }
 
 // guard refuses a stale store before it writes to it, so that an empty one can still be restored.

@@ -34,10 +34,12 @@ func startAndStop(t *testing.T, c embedded.Config, g chain.Genesis, key sign.Pri
 	return registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
 		network, err := simnet.New(simnet.Config{}).Join(ctx, "a", simnet.NodeConfig{})
 		require.NoError(t, err)
-		_, err = embedded.Start(ctx, s, c, func(store.Store) (node.Config[coin.State, coin.Transfer], error) {
+		_, err = embedded.Start(ctx, s, c, func(st store.Store) (node.Config[coin.State, coin.Transfer], error) {
+			engine, err := node.RoundRobin(node.RoundRobinConfig{Genesis: g, Key: key, Store: st})
+			require.NoError(t, err)
 			ledger, initial, err := coin.NewLedger(g)
 			return node.Config[coin.State, coin.Transfer]{
-				Genesis: g, Key: key, K: 10, Ledger: ledger, Initial: initial, Network: network, Peers: peers.NewLedger(peers.Config{}),
+				Genesis: g, Engine: engine, K: 10, Ledger: ledger, Initial: initial, Network: network, Peers: peers.NewLedger(peers.Config{}),
 				Encode: coin.EncodeState, Decode: ledger.Decoder(ctx),
 			}, err
 		})
@@ -93,6 +95,22 @@ func TestMistakesAreNamed(t *testing.T) {
 		"no-such-directory":     {Store: store.NewMemory(), GenerationFile: filepath.Join(t.TempDir(), "no-such-directory", "f")},
 	} {
 		require.ErrorContains(t, startAndStop(t, c, g, key), text)
+	}
+}
+
+func TestNoEngineIsRefusedBeforeAnyWrite(t *testing.T) {
+	g, _ := soleValidator()
+	c := embedded.Config{Store: store.NewMemory(), GenerationFile: filepath.Join(t.TempDir(), "f")}
+	err := registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		_, err := embedded.Start(ctx, s, c, func(store.Store) (node.Config[coin.State, coin.Transfer], error) {
+			return node.Config[coin.State, coin.Transfer]{Genesis: g}, nil
+		})
+		return err
+	})
+	require.ErrorIs(t, err, node.ErrNoEngine)
+	require.NoFileExists(t, c.GenerationFile)
+	for entry := range c.Store.Scan(nil, nil) {
+		require.FailNow(t, "the store was written", "%q", entry.Key)
 	}
 }
 

@@ -6,7 +6,7 @@
 // An emptied store looks like a first start, and an older copy looks like a restart. A [Guard] tells
 // them apart by a counter that it keeps both in the store and in a file beside the validator's key:
 //
-//	err := node.InitStore(ctx, st, genesis, engine)
+//	err := engine.InitStore(ctx, st, genesis)
 //	guard, err := recovery.OpenGuard(ctx, "home/generation", st, key.Public()) // ErrStale
 //	scope.Go("guard", guard.Run)
 //	n, err := node.Start(ctx, scope, cfg)

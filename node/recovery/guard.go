@@ -16,7 +16,7 @@ var ErrStale = process.ErrStale
 type Guard struct{ guard *process.Guard }
 
 // OpenGuard returns [ErrStale] if st is older than the file at path says. Otherwise it advances the
-// generation, creating the file if need be. Call it after node.InitStore and before node.Start.
+// generation, creating the file if need be. Call it after Engine.InitStore and before node.Start.
 func OpenGuard(ctx context.Context, path string, st store.Store, validator sign.PublicKey) (*Guard, error) {
 	g, err := process.OpenGuard(ctx, guardConfig(path, st, validator))
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
@@ -23,13 +24,22 @@ func TestMain(m *testing.M) {
 	registrytest.NoLeaks(m)
 }
 
+// bindRoundRobin does to a store what the start of a node with round-robin leaders does first.
+func bindRoundRobin(ctx context.Context, st store.Store, g chain.Genesis) error {
+	engine, err := node.RoundRobin(node.RoundRobinConfig{Genesis: g})
+	if err != nil {
+		return err
+	}
+	return engine.InitStore(ctx, st, g)
+}
+
 func TestGuardAcceptsOnlyTheNewestStore(t *testing.T) {
 	ctx, path, st, g := t.Context(), filepath.Join(t.TempDir(), "generation"), store.NewMemory(), genesisAt(time.Unix(1e9, 0))
 	open := func(st store.Store, member int) error {
 		_, err := recovery.OpenGuard(ctx, path, st, keyOf(member).Public())
 		return err
 	}
-	require.NoError(t, node.InitStore(ctx, st, g, nil))
+	require.NoError(t, bindRoundRobin(ctx, st, g))
 	require.NoError(t, open(st, 0))
 	older := restoredCopy(ctx, t, st)
 	require.NoError(t, open(st, 0))

@@ -71,9 +71,9 @@ func simulate(t *testing.T, body func(c *cluster, victim int)) {
 			t.Run(fmt.Sprint(name, i), func(t *testing.T) {
 				require.NoError(t, nodetest.Simulate(uint64(1+i/members), setup, open, func(c *cluster) {
 					c.Timeout = 30 * time.Second
-					c.BeforeStart = func(_ int, cfg *core.Config) {
+					c.BeforeStart = func(i int, cfg *core.Config) {
 						var err error
-						cfg.Engine, err = hosted.New(p, hosted.Config{Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store, Recent: 8})
+						cfg.Engine, err = hosted.New(p, hosted.Config{Genesis: cfg.Genesis, Key: c.At[i].Key, Store: cfg.Store, Recent: 8})
 						c.Must(err)
 					}
 					c.Start(c.All()...)
@@ -91,7 +91,7 @@ func TestRejoinedMemberVotesAgain(t *testing.T) {
 		c.Stop(victim)
 		cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(victim), Stopped: env.Now(c.Ctx)}
 		require.ErrorIs(c, c.Rejoin(victim, backup, cfg), recovery.ErrTooOld)
-		require.ErrorIs(c, node.InitStore(c.Ctx, c.At[victim].Store, c.Genesis, nil), store.ErrRestored)
+		require.ErrorIs(c, bindRoundRobin(c.Ctx, c.At[victim].Store, c.Genesis), store.ErrRestored)
 		require.ErrorIs(c, c.Rejoin(victim, c.Checkpoint(donor), cfg), recovery.ErrTooOld)
 
 		grow(c, 8*time.Second, others...)
@@ -127,7 +127,7 @@ func TestAllMembersRestartFromOneCheckpoint(t *testing.T) {
 
 func TestRestoredLeaderSkipsSlotsItMayHaveSigned(t *testing.T) {
 	ctx, g, original := t.Context(), genesisAt(time.Unix(1e9, 0)), store.NewMemory()
-	require.NoError(t, node.InitStore(ctx, original, g, nil))
+	require.NoError(t, bindRoundRobin(ctx, original, g))
 	schedule, err := leaderschedule.New(g)
 	require.NoError(t, err)
 	st, key := restoredCopy(ctx, t, original), keyOf(schedule.Leader(105))
@@ -151,7 +151,7 @@ func TestChainAheadOfTheClockProvesNothing(t *testing.T) {
 	ctx, g, st := t.Context(), genesisAt(env.Now(t.Context())), store.NewMemory()
 	engine, err := hosted.New(raft.Protocol(), hosted.Config{Genesis: g, Key: keyOf(0), Store: st})
 	require.NoError(t, err)
-	require.NoError(t, node.InitStore(ctx, st, g, engine))
+	require.NoError(t, engine.InitStore(ctx, st, g))
 	b := new(store.Batch)
 	disk.Chain{Store: st, Genesis: g.Hash()}.End(b, disk.Ends{Tip: chain.Tip{BlockNo: 9, Point: chain.Point{Slot: 1e6}}})
 	_, err = st.Apply(ctx, b, store.Durable)

@@ -73,15 +73,18 @@ func (c *Cluster[S, X]) Config(ctx context.Context, i int) (cfg node.Config[S, X
 	if c.Tune != nil {
 		c.Tune(i, &cfg, &engine)
 	}
-	if m.Engine == nil {
-		cfg.Key = engine.Key
-	} else if cfg.Engine, err = m.Engine(engine); err != nil {
-		return cfg, err
+	if m.Engine != nil {
+		if cfg.Engine, err = m.Engine(engine); err != nil {
+			return cfg, err
+		}
 	}
 	if c.BeforeStart != nil {
 		c.BeforeStart(i, &cfg)
 	}
-	return cfg, nil
+	if cfg.Engine == nil { // last, so that the leader signs with the store that the hooks have chosen
+		cfg.Engine, err = node.RoundRobin(node.RoundRobinConfig{Genesis: cfg.Genesis, Key: engine.Key, Store: cfg.Store})
+	}
+	return cfg, err
 }
 
 // Launch starts the node of machine i in s, after a state sync if the machine asks for one.

@@ -37,7 +37,7 @@ type Machine struct {
 
 	ID     p2p.PeerID
 	Key    sign.PrivateKey // zero for a full node
-	Engine Engine          // nil: the node's default, with Key
+	Engine Engine          // nil: round-robin leaders
 	Link   simnet.NodeConfig
 	Scores peers.Config
 	Dial   []int // the machines that it dials, except itself; default: the validators

@@ -106,12 +106,13 @@ func (w *wholeNodes) run(ctx context.Context, in campaign.Incarnation) (err erro
 		o.Recent, o.Idle = r.IntN(10), time.Duration(r.IntN(3))*time.Second
 	}
 	if w.agree == nil {
-		c.Key = o.Key
+		c.Engine, err = node.RoundRobin(node.RoundRobinConfig{Genesis: o.Genesis, Key: o.Key, Store: o.Store})
 	} else {
 		c.K = 5
-		if c.Engine, err = w.agree(o); err != nil {
-			return err
-		}
+		c.Engine, err = w.agree(o)
+	}
+	if err != nil {
+		return err
 	}
 	for _, peer := range w.Peers[i].List() {
 		c.Dial = append(c.Dial, string(nameOf(peer)))

@@ -22,7 +22,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// roundRobin leaves a node its default engine.
+// roundRobin leaves the engine to package nodetest, which gives round-robin leaders.
 func roundRobin(hosted.Config) (*node.Engine, error) { return nil, nil }
 
 func raftEngine(c hosted.Config) (*node.Engine, error) { return hosted.New(raft.Protocol(), c) }

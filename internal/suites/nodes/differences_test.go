@@ -244,12 +244,8 @@ func TestRaftGoesOnAfterALeaderWithAFastClock(t *testing.T) {
 
 func TestDeepForkWarnsAndCatchingUpDoesNot(t *testing.T) {
 	simulate(t, 4, roundRobin, func(c *cluster) {
-		c.BeforeStart = func(i int, cfg *core.Config) {
-			cfg.K = 3
-			if i == 3 {
-				cfg.Key = sign.PrivateKey{}
-			}
-		}
+		c.At[3].Key = sign.PrivateKey{}
+		c.BeforeStart = func(_ int, cfg *core.Config) { cfg.K = 3 }
 		c.Start(0, 1, 2)
 		c.Sleep(15 * time.Second)
 		c.Start(3)
@@ -269,11 +265,7 @@ func TestDeepForkWarnsAndCatchingUpDoesNot(t *testing.T) {
 func TestTransactionPassesARelayThatRefusedIt(t *testing.T) {
 	simulate(t, 3, roundRobin, func(c *cluster) {
 		c.Topology(func(i, _ int) bool { return i == 1 })
-		c.BeforeStart = func(i int, cfg *core.Config) {
-			if i > 0 {
-				cfg.Key = sign.PrivateKey{}
-			}
-		}
+		c.At[1].Key, c.At[2].Key = sign.PrivateKey{}, sign.PrivateKey{}
 		c.Start(c.All()...)
 		c.converge(15*time.Second, 1, c.All()...)
 		c.becomes(10*time.Second, 2, c.submit(2, 0, 0, 1), mempool.Included)

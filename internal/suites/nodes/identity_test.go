@@ -18,7 +18,7 @@ func TestConsensusMismatchIsReportedAtBothEnds(t *testing.T) {
 	simulate(t, 3, roundRobin, func(c *cluster) {
 		c.BeforeStart = func(i int, cfg *core.Config) {
 			var err error
-			cfg.Engine, err = engines[i](hosted.Config{Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store})
+			cfg.Engine, err = engines[i](hosted.Config{Genesis: cfg.Genesis, Key: c.At[i].Key, Store: cfg.Store})
 			c.NoError(err)
 		}
 		c.Start(c.All()...)

@@ -20,7 +20,7 @@ func TestChainResumesWithStaleProposals(t *testing.T) {
 			first, second := nodes[0], nodes[1]
 			second.config.Dial = []string{first.name}
 			for _, n := range nodes {
-				n.prepare = hostedEngine(p)
+				n.engine = hostedEngine(p)
 				w.NoError(n.start())
 			}
 			first.reach(3)

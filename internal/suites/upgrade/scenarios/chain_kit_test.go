@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
@@ -74,13 +75,20 @@ func decodeNotes(r io.Reader, _ chain.Block) (string, error) {
 
 type nodeConfig = node.Config[string, string]
 
+type engineMaker func(c nodeConfig, key sign.PrivateKey) (*node.Engine, error)
+
+func roundRobin(c nodeConfig, key sign.PrivateKey) (*node.Engine, error) {
+	return node.RoundRobin(node.RoundRobinConfig{Genesis: c.Genesis, Key: key, Store: c.Store})
+}
+
 // chainNode keeps its store across restarts.
 type chainNode struct {
 	*node.Node[string, string]
 	process
-	name    string
-	config  nodeConfig
-	prepare func(*nodeConfig) error // if set, it is called at each start
+	name   string
+	config nodeConfig
+	key    sign.PrivateKey // zero for a full node
+	engine engineMaker     // called at each start
 }
 
 // newChain returns validators and then full nodes. None runs or dials another yet.
@@ -95,10 +103,11 @@ func (w *world) newChain(validators, fullNodes int) (nodes []*chainNode) {
 			Genesis: genesis, K: 4, Ledger: notes{}, Initial: "genesis\n", Store: store.NewMemory(),
 			Encode: encodeNotes, Decode: decodeNotes, SnapshotEvery: 4,
 		}
+		n := &chainNode{process: process{world: w}, name: fmt.Sprint("node", i), config: config, engine: roundRobin}
 		if i < validators {
-			config.Key = keyOf(i)
+			n.key = keyOf(i)
 		}
-		nodes = append(nodes, &chainNode{process: process{world: w}, name: fmt.Sprint("node", i), config: config})
+		nodes = append(nodes, n)
 	}
 	return nodes
 }
@@ -107,10 +116,8 @@ func (n *chainNode) start() (err error) {
 	n.process, err = n.world.launch(p2p.PeerID(n.name), func(ctx context.Context, s *registry.Scope, network *simnet.Node) (err error) {
 		config := n.config
 		config.Network, config.Peers = network, peers.NewLedger(peers.Config{})
-		if n.prepare != nil {
-			if err := n.prepare(&config); err != nil {
-				return err
-			}
+		if config.Engine, err = n.engine(config, n.key); err != nil {
+			return err
 		}
 		n.Node, err = node.Start(ctx, s, config)
 		return err

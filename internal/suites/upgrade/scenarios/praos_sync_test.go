@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/praosengine"
 )
 
@@ -14,10 +15,8 @@ func TestPraosNodeThatDialsADeadAddressFollowsAnInboundPeer(t *testing.T) {
 	simulate(t, func(w *world) {
 		nodes := w.newChain(1, 2)
 		for _, n := range nodes {
-			n.prepare = func(c *nodeConfig) (err error) {
-				c.Engine, err = praosengine.New(praosengine.Config{Genesis: c.Genesis, Key: c.Key, Store: c.Store})
-				c.Key = sign.PrivateKey{}
-				return err
+			n.engine = func(c nodeConfig, key sign.PrivateKey) (*node.Engine, error) {
+				return praosengine.New(praosengine.Config{Genesis: c.Genesis, Key: key, Store: c.Store})
 			}
 		}
 		nodes[1].config.Dial = []string{"node0", "node2"}

@@ -25,27 +25,24 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// hostedEngine returns a chainNode.prepare that moves the node's key into an engine.
-func hostedEngine(p host.Protocol) func(*nodeConfig) error {
-	return func(c *nodeConfig) (err error) {
-		config := hosted.Config{Genesis: c.Genesis, Key: c.Key, Store: c.Store}
-		c.Key = sign.PrivateKey{}
+func hostedEngine(p host.Protocol) engineMaker {
+	return func(c nodeConfig, key sign.PrivateKey) (*node.Engine, error) {
+		config := hosted.Config{Genesis: c.Genesis, Key: key, Store: c.Store}
 		if _, traits := p.Describe(); !traits.Gadget {
-			c.Engine, err = hosted.New(p, config)
-			return err
+			return hosted.New(p, config)
 		}
-		producer, err := node.RoundRobin(node.RoundRobinConfig{Genesis: c.Genesis, Key: config.Key, Store: c.Store})
-		if err == nil {
-			c.Engine, err = hosted.NewGadget(p, producer, config)
+		producer, err := roundRobin(c, key)
+		if err != nil {
+			return nil, err
 		}
-		return err
+		return hosted.NewGadget(p, producer, config)
 	}
 }
 
 func (w *world) runProtocol(p host.Protocol) []*chainNode {
 	nodes := w.newChain(3, 0)
 	for i, n := range nodes {
-		n.config.K, n.prepare = 200, hostedEngine(p)
+		n.config.K, n.engine = 200, hostedEngine(p)
 		n.config.Dial = []string{nodes[(i+1)%len(nodes)].name}
 		w.NoError(n.start())
 	}
@@ -67,7 +64,7 @@ func (n *chainNode) restore(from store.Store, c recovery.Config) {
 	n.config.Store = store.NewMemory()
 	_, err = store.Restore(w.ctx, n.config.Store, &checkpoint)
 	w.NoError(err)
-	c.Genesis, c.Key = n.config.Genesis, n.config.Key
+	c.Genesis, c.Key = n.config.Genesis, n.key
 	w.NoError(recovery.Rejoin(w.ctx, n.config.Store, c))
 }
 
@@ -118,9 +115,9 @@ func TestAllMembersAreRestoredTwiceFromOneBackup(t *testing.T) {
 				n.stop()
 			}
 			for _, n := range nodes {
-				file := filepath.Join(dir, n.config.Key.Public().String())
+				file := filepath.Join(dir, n.key.Public().String())
 				n.restore(backup, recovery.Config{Protocol: p, Stopped: env.Now(w.ctx), Unsafe: true, GuardFile: file})
-				_, err := recovery.OpenGuard(w.ctx, file, n.config.Store, n.config.Key.Public())
+				_, err := recovery.OpenGuard(w.ctx, file, n.config.Store, n.key.Public())
 				w.NoError(err)
 				w.NoError(n.start())
 			}
@@ -134,7 +131,7 @@ func TestReplacedRulesOfRaftAreNotIgnored(t *testing.T) {
 		p := raft.Protocol()
 		p.Table = func(replog.Setup) rule.Table[*raft.Server] { return rule.Table[*raft.Server]{} }
 		n := w.newChain(1, 0)[0]
-		n.prepare = hostedEngine(p)
+		n.engine = hostedEngine(p)
 		w.ErrorIs(n.start(), host.ErrConfig)
 	})
 }

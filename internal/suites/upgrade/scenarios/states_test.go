@@ -45,7 +45,7 @@ func (*savedStates) Release(context.Context, chain.BlockNo) error { return nil }
 func (w *world) nodeWithStates() (*chainNode, *savedStates) {
 	n, states := w.newChain(1, 0)[0], &savedStates{byTip: map[chain.Tip]string{}}
 	n.config.States, n.config.Retain = states, 8
-	n.prepare = hostedEngine(tendermint.Protocol())
+	n.engine = hostedEngine(tendermint.Protocol())
 	w.NoError(n.start())
 	n.reach(42)
 	return n, states

@@ -74,6 +74,8 @@ func (w *world) joinAfter(failures int) error {
 	w.NoError(err)
 	defer network.Leave()
 	fresh.config.Network, fresh.config.Peers = &flakyNetwork{network, failures}, peers.NewLedger(peers.Config{})
+	fresh.config.Engine, err = fresh.engine(fresh.config, fresh.key)
+	w.NoError(err)
 	_, err = node.Join(w.within(20*time.Second), fresh.config)
 	return err
 }
