@@ -21,7 +21,7 @@ const (
 
 // The modes of each codec. They are immutable, and making one costs as much as decoding a small value.
 var (
-	encModes = [...]func() (fxamacker.EncMode, error){Plain: sync.OnceValues(Plain.encMode), Tagged: sync.OnceValues(Tagged.encMode)}
+	encModes = [...]func() (fxamacker.UserBufferEncMode, error){Plain: sync.OnceValues(Plain.encMode), Tagged: sync.OnceValues(Tagged.encMode)}
 	decModes = [...]func() (fxamacker.DecMode, error){Plain: sync.OnceValues(Plain.decMode), Tagged: sync.OnceValues(Tagged.decMode)}
 )
 
@@ -87,14 +87,28 @@ func (c Codec) decode(b []byte, v any, mayLackAdded bool) (err error) {
 	if err := mode.Unmarshal(b, v); err != nil {
 		return err
 	}
-	again, err := c.encode(v)
+	return c.checkCanonical(b, v, mayLackAdded)
+}
+
+// scratch has the buffers of checkCanonical, which would otherwise copy each value once more.
+var scratch = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+// checkCanonical fails unless b is the encoding of v.
+func (c Codec) checkCanonical(b []byte, v any, mayLackAdded bool) error {
+	mode, err := encModes[c]()
 	if err != nil {
 		return err
 	}
-	if bytes.Equal(again, b) {
+	again := scratch.Get().(*bytes.Buffer)
+	defer scratch.Put(again)
+	again.Reset()
+	if err := mode.MarshalToBuffer(v, again); err != nil {
+		return err
+	}
+	if bytes.Equal(again.Bytes(), b) {
 		return nil
 	}
-	if mayLackAdded && lacksOnlyAdded(reflect.TypeOf(v), b, again) {
+	if mayLackAdded && lacksOnlyAdded(reflect.TypeOf(v), b, again.Bytes()) {
 		return nil
 	}
 	return fmt.Errorf("%T: another encoding of the same value", v)
@@ -107,11 +121,11 @@ func (c Codec) tags() fxamacker.TagsMode {
 	return fxamacker.TagsForbidden
 }
 
-func (c Codec) encMode() (fxamacker.EncMode, error) {
+func (c Codec) encMode() (fxamacker.UserBufferEncMode, error) {
 	o := fxamacker.CoreDetEncOptions()
 	o.NilContainers = fxamacker.NilContainerAsEmpty
 	o.TagsMd = c.tags()
-	return o.EncMode()
+	return o.UserBufferEncMode()
 }
 
 func (c Codec) decMode() (fxamacker.DecMode, error) {

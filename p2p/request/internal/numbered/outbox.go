@@ -18,9 +18,10 @@ type message struct {
 	taken stm.Var[int] // how many of its frames the writer has taken
 }
 
-// label lets a simulation's report follow a call from task to task. The report knows this name, and
-// passes work on between the tasks that write the Var.
-func (m *message) label(ctx context.Context) {
+// init spares the writes of taken an allocation each. It also lets a simulation's report follow a call from
+// task to task. The report knows this name, and passes work on between the tasks that write the Var.
+func (m *message) init(ctx context.Context) {
+	m.taken.Init(0)
 	if seam.From(ctx) != nil {
 		m.taken.Label("request.call")
 	}

@@ -25,7 +25,7 @@ func (s *server) startReply(ctx context.Context, k *served, question *assembly) 
 		defer stop()
 		answer, err := s.reply(limited, question.bytes())
 		final := s.finalOf(limited, answer, err, clock.Elapsed()-began)
-		final.label(ctx)
+		final.init(ctx)
 		if err != nil && limited.Err() != context.Canceled && s.conn.Failed != nil {
 			s.conn.Failed(ctx, fmt.Errorf("request: a reply has failed: %w", err))
 		}

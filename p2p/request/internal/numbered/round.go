@@ -24,6 +24,25 @@ type round struct {
 	fetched []*Outcome // those that it has not returned yet, the latest first
 }
 
+// newRound returns a round with some blank calls. Most rounds have a single call, and then take one allocation.
+func newRound(e *Endpoint, calls int) *round {
+	var r *round
+	if calls == 1 {
+		single := new(struct {
+			round
+			call    [1]call
+			outcome [1]*Outcome
+		})
+		r = &single.round
+		r.calls, r.fetched = single.call[:], single.outcome[:0]
+	} else {
+		r = &round{calls: make([]call, calls)}
+	}
+	r.endpoint = e
+	r.outcomes.Init(nil)
+	return r
+}
+
 // Call asks one peer. An error of ctx comes without its cause, which may be another call's ErrNotSent.
 func (e *Endpoint) Call(ctx context.Context, peer p2p.PeerID, question []byte) Outcome {
 	if err := ctx.Err(); err != nil { // or the writer could take the question first
@@ -55,14 +74,16 @@ func (e *Endpoint) CallAll(ctx context.Context, peers []p2p.PeerID, question []b
 }
 
 func (e *Endpoint) begin(ctx context.Context, peers []p2p.PeerID, question []byte) *round {
-	r := &round{endpoint: e, calls: make([]call, len(peers)), began: env.Now(ctx)}
+	r := newRound(e, len(peers))
+	r.began = env.Now(ctx)
 	r.due = r.began.Add(e.kind.Within)
 	text := e.show(ctx, tagQuestion, question)
 	for i, peer := range peers {
 		k := &r.calls[i]
 		k.round, k.peer, k.load = r, peer, e.kind.loadOf(len(question))
 		k.question.tag, k.question.body, k.question.text = tagQuestion, question, text
-		k.question.label(ctx)
+		k.question.init(ctx)
+		k.finished.Init(false)
 		update(ctx, func(tx *stm.Tx) {
 			if i == 0 {
 				r.alarm = e.alarm.set(tx)
