@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/chainsync"
@@ -144,10 +145,8 @@ func (c *conduct) report(ctx context.Context, v *p2p.Violation) {
 			v = &p2p.Violation{Peer: v.Peer, Protocol: v.Protocol, State: v.State, Kind: v.Kind, Err: p2p.Unproven(v.Err)}
 		}
 	}
-	var from netip.Addr
-	if net, ok := c.cfg.Network.(locator); ok {
-		from, _ = stm.Query(env.WithoutCancel(ctx), func(tx *stm.Tx) netip.Addr { return net.Where(tx, v.Peer) }) // cannot fail: it never waits
-	}
+	network := guards.Of(c.cfg.Network)
+	from, _ := stm.Query(env.WithoutCancel(ctx), func(tx *stm.Tx) netip.Addr { return network.Where(tx, v.Peer) }) // cannot fail: it never waits
 	c.cfg.Peers.ReportFrom(ctx, v, from)
 	c.alerts.emit(ctx, PeerEvent{Kind: Violated, Peer: v.Peer, Err: v})
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"net/netip"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -33,11 +32,6 @@ import (
 type Network interface {
 	p2p.Network
 	p2p.Connections
-}
-
-// locator is what a Network may offer besides: where a connected peer speaks from.
-type locator interface {
-	Where(tx *stm.Tx, peer p2p.PeerID) netip.Addr
 }
 
 // Defaults of Config, in bytes.

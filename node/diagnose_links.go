@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
@@ -15,9 +16,9 @@ import (
 // newDials returns the record of Config.Dial, with the addresses as the governor spells them.
 func newDials(cfg *settings) *process.Dials {
 	addresses := slices.Clone(cfg.Dial)
-	if network, ok := cfg.Network.(ranker); ok {
+	if rank := guards.Of(cfg.Network).Ranker(); rank != nil {
 		for i := range addresses {
-			if spelled := network.Rank([]string{addresses[i]}); len(spelled) > 0 {
+			if spelled := rank([]string{addresses[i]}); len(spelled) > 0 {
 				addresses[i] = spelled[0]
 			}
 		}

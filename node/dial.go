@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
 	"github.com/synodkit/synod/p2p/keepalive"
@@ -61,10 +62,7 @@ func (l *links) dial(ctx context.Context, peer p2p.PeerID, proto *table.Protocol
 
 // sharesHost reports whether connections outlive Disconnect. Then two nodes of different networks must
 // not disconnect each other: each one's next handshake would look like a new connection to the other.
-func (l *links) sharesHost() bool {
-	network, ok := l.cfg.Network.(interface{ Shared() bool })
-	return ok && network.Shared()
-}
+func (l *links) sharesHost() bool { return guards.Of(l.cfg.Network).Shared() }
 
 // session enters a stream among the open ones, accounts it to its peer, and has violations reported.
 func (l *links) session(ctx context.Context, key peers.Key, stream p2p.Stream, run side) session {

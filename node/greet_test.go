@@ -86,6 +86,7 @@ func TestRestoredNodeAdmitsNoPeerThatShowsNoOrigin(t *testing.T) {
 // parsingNetwork takes every address as it is.
 type parsingNetwork struct{ Network }
 
+func (n parsingNetwork) Transport() p2p.Network     { return n }
 func (parsingNetwork) Rank(addrs []string) []string { return addrs }
 
 func TestMalformedAddressIsNotLearned(t *testing.T) {

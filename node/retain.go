@@ -5,37 +5,33 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/peersharing"
 	"github.com/synodkit/synod/stm"
 )
 
-// retainer is a Network whose host closes surplus connections unless it is told which ones matter.
-type retainer interface {
-	Retain(needed, useful []p2p.PeerID)
-}
+// retainOwner is the name under which a node lists its peers, beside those of its program.
+const retainOwner = "node"
 
 // reservesPlaces reports whether the network exempts needed peers from its limits and bans.
-func (c *settings) reservesPlaces() bool {
-	network, ok := c.Network.(interface{ Reserves() bool })
-	return ok && network.Reserves()
-}
+func (c *settings) reservesPlaces() bool { return guards.Of(c.Network).Reserves() }
 
 // retainConfigured reserves places for the peers of Config.Dial. It must precede the first dial.
 func (c *settings) retainConfigured() {
-	network, ok := c.Network.(retainer)
-	if !ok || !c.reservesPlaces() {
+	if !c.reservesPlaces() {
 		return
 	}
 	var configured []p2p.PeerID
 	for _, addr := range c.Dial {
 		configured = append(configured, peersharing.PeerOf(addr))
 	}
-	network.Retain(configured, nil)
+	guards.Of(c.Network).RetainFor(retainOwner, configured, nil)
 }
 
 // retain keeps the network informed of the peers that matter, until ctx ends.
-func (d *discovery) retain(ctx context.Context, network retainer) error {
+func (d *discovery) retain(ctx context.Context) error {
+	network := guards.Of(d.cfg.Network)
 	var last valuedPeers
 	for {
 		next, err := stm.Query(ctx, func(tx *stm.Tx) valuedPeers {
@@ -44,10 +40,10 @@ func (d *discovery) retain(ctx context.Context, network retainer) error {
 			return v
 		})
 		if err != nil {
-			network.Retain(nil, nil)
+			network.RetainFor(retainOwner, nil, nil)
 			return err
 		}
-		network.Retain(next.needed, next.useful)
+		network.RetainFor(retainOwner, next.needed, next.useful)
 		last = next
 	}
 }

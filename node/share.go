@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/governor"
 	"github.com/synodkit/synod/p2p/peersharing"
@@ -13,14 +14,8 @@ import (
 	"github.com/synodkit/synod/trace"
 )
 
-// reachable is what a Network may offer besides: the addresses under which others reach this node, the best first.
-type reachable interface{ Addrs() []string }
-
-// ranker is a Network that parses and orders addresses: see governor.Config.Rank.
-type ranker interface{ Rank(addrs []string) []string }
-
 const (
-	learnedBytesMax = 1024            // of an address that a ranker parses
+	learnedBytesMax = 1024            // of an address that the network parses
 	shareWait       = 5 * time.Second // half of the time in which an answer is due
 )
 
@@ -38,10 +33,7 @@ type discovery struct {
 }
 
 func (d *discovery) newGovernor(ctx context.Context) (*governor.Governor, error) {
-	var rank func([]string) []string
-	if network, ok := d.cfg.Network.(ranker); ok {
-		rank = network.Rank
-	}
+	rank := guards.Of(d.cfg.Network).Ranker()
 	return governor.New(ctx, governor.Config{
 		Targets: d.cfg.Targets, Roots: d.cfg.Dial, Network: greetedNetwork{d.cfg.Network, d.greeter}, Ledger: d.cfg.Peers, Ask: d.ask, Rank: rank,
 		RetryMin: d.cfg.RetryMin, RetryMax: d.cfg.RetryMax,
@@ -54,7 +46,7 @@ func (d *discovery) newGovernor(ctx context.Context) (*governor.Governor, error)
 }
 
 func (d *discovery) Learn(ctx context.Context, addr string) error {
-	_, parses := d.cfg.Network.(ranker)
+	parses := guards.Of(d.cfg.Network).Ranker() != nil
 	if len(addr) > learnedBytesMax || !parses && peersharing.CheckAddr(addr) != nil {
 		return nil
 	}
@@ -63,10 +55,7 @@ func (d *discovery) Learn(ctx context.Context, addr string) error {
 
 // ask asks a peer for addresses of others, once it has accepted our handshake, and tells ours.
 func (d *discovery) ask(ctx context.Context, peer p2p.PeerID, most int) (addrs []string, err error) {
-	var mine []string
-	if at, ok := d.cfg.Network.(reachable); ok {
-		mine = at.Addrs()
-	}
+	mine := guards.Of(d.cfg.Network).Addrs()
 	err = d.links.initiate(ctx, peer, peersharing.Protocol(), func(ctx context.Context, c p2p.Conn) error {
 		addrs, err = peersharing.Exchange(ctx, c, mine, most)
 		return err

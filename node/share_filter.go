@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/peersharing"
 	"github.com/synodkit/synod/stm"
@@ -16,16 +17,16 @@ func (d *discovery) mayShare(tx *stm.Tx, asker p2p.PeerID, addr string) bool {
 	if slices.Contains(d.private, owner) {
 		return false
 	}
-	network, ok := d.cfg.Network.(locator)
-	return !ok || canReach(addr, network.Where(tx, asker), network.Where(tx, owner))
+	network := guards.Of(d.cfg.Network)
+	return canReach(addr, network.Where(tx, asker), network.Where(tx, owner))
 }
 
 // privatePeers returns Config.PrivatePeers as the network spells them. An ID may have several forms.
 func (c *settings) privatePeers() []p2p.PeerID {
 	ids := slices.Clone(c.PrivatePeers)
-	if network, ok := c.Network.(ranker); ok {
+	if rank := guards.Of(c.Network).Ranker(); rank != nil {
 		for _, id := range c.PrivatePeers {
-			for _, canonical := range network.Rank([]string{"/ip4/127.0.0.1/tcp/1/p2p/" + string(id)}) {
+			for _, canonical := range rank([]string{"/ip4/127.0.0.1/tcp/1/p2p/" + string(id)}) {
 				ids = append(ids, peersharing.PeerOf(canonical))
 			}
 		}

@@ -30,7 +30,10 @@ type addressParser func(text string) (address, error)
 
 // parserFor returns the parser for a network, or for libp2p if that is nil.
 func parserFor(network p2p.Network) addressParser {
-	if _, ok := network.(*libp2p.Network); ok || network == nil {
+	if network == nil {
+		return parseLibp2pAddress
+	}
+	if _, ok := network.Transport().(*libp2p.Network); ok {
 		return parseLibp2pAddress
 	}
 	return parsePlainAddress

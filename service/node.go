@@ -17,6 +17,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/registry"
@@ -251,12 +252,7 @@ func (n *Node) groupStore(group string) store.Store {
 
 // Addresses returns the addresses that the node listens on, in a form that Config.Peers takes. It
 // returns nil if the network does not tell.
-func (n *Node) Addresses() []string {
-	if network, ok := n.config.Network.(interface{ Addrs() []string }); ok {
-		return network.Addrs()
-	}
-	return nil
-}
+func (n *Node) Addresses() []string { return guards.Of(n.config.Network).Addrs() }
 
 // addresses returns those that the node stays connected to.
 func (n *Node) addresses(tx *stm.Tx) (all []string) {

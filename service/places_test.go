@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -16,6 +17,8 @@ type fullNetwork struct {
 	host.Network
 	needed, useful []ID
 }
+
+func (n *fullNetwork) Transport() p2p.Network { return n }
 
 func (n *fullNetwork) RetainFor(_ string, needed, useful []ID) {
 	n.needed = needed

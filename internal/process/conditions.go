@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
@@ -36,11 +37,7 @@ func CheckDisk(st store.Store) health.Condition {
 
 // CheckPeerLimits warns while a network turns peers away. Otherwise it returns the zero Condition.
 func CheckPeerLimits(tx *stm.Tx, network p2p.Network) health.Condition {
-	limited, ok := network.(interface{ LimitReached(*stm.Tx) error })
-	if !ok {
-		return health.Condition{}
-	}
-	err := limited.LimitReached(tx)
+	err := guards.Of(network).LimitReached(tx)
 	if err == nil {
 		return health.Condition{}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -41,17 +42,11 @@ func (f AddressFile) Save(ctx context.Context, addresses []string, warn func(err
 	return env.Sleep(ctx, savePause)
 }
 
-// reserver is a network that reserves places for the addresses from which needed peers have come.
-type reserver interface {
-	Origins(tx *stm.Tx) []string
-	Expect(origins []string)
-}
-
 // KeepOrigins carries a network's reserved places over restarts, by a file in dir. It runs until ctx
 // ends, or returns nil at once if the network reserves nothing.
 func KeepOrigins(ctx context.Context, dir string, network p2p.Network, warn func(error)) error {
-	places, ok := network.(reserver)
-	if !ok {
+	places := guards.Of(network).Places()
+	if places == nil {
 		return nil
 	}
 	file := AddressFile(filepath.Join(dir, originsFile))
@@ -75,7 +70,7 @@ func KeepOrigins(ctx context.Context, dir string, network p2p.Network, warn func
 }
 
 // saveNewOrigins writes only after an addition, because a node that shuts down releases all its peers.
-func saveNewOrigins(ctx context.Context, file AddressFile, places reserver, saved []string, warn func(error)) error {
+func saveNewOrigins(ctx context.Context, file AddressFile, places guards.Places, saved []string, warn func(error)) error {
 	for {
 		current, err := stm.Query(ctx, func(tx *stm.Tx) []string {
 			current := places.Origins(tx)

@@ -22,6 +22,7 @@ type reserving struct {
 	expected [][]string
 }
 
+func (r *reserving) Transport() p2p.Network   { return r }
 func (r *reserving) Origins(*stm.Tx) []string { return r.origins }
 func (r *reserving) Expect(origins []string)  { r.expected = append(r.expected, origins) }
 

@@ -93,6 +93,8 @@ type fullNetwork struct {
 	needed *stm.Var[[]p2p.PeerID]
 }
 
+func (n fullNetwork) Transport() p2p.Network { return n }
+
 func (n fullNetwork) RetainFor(_ string, needed, _ []p2p.PeerID) {
 	set(context.Background(), n.needed, needed)
 }

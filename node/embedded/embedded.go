@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -32,6 +33,11 @@ type Config struct {
 	// GenerationFile holds the counter by which a node with a key notices an older store. Its directory
 	// must exist. The default is in Dir. With Store there is none, so set it unless that is in memory.
 	GenerationFile string
+
+	// Host describes the libp2p host that Start makes if the node has no Network. It needs a Key, which should
+	// not be the validator's. The host refuses the peers that the node has banned, and node.Config.Peers may
+	// then be nil. Start logs its addresses.
+	Host libp2p.HostConfig
 
 	// Join calls node.Join first. If no peer has a state and nothing is pinned, the node replays the chain.
 	Join bool
@@ -64,6 +70,9 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, c Config, configure
 	cfg.PeersDir = cmp.Or(cfg.PeersDir, c.Dir)
 	cfg.ClaimStore = cfg.ClaimStore || c.GenerationFile != ""
 	cfg.Health = cmp.Or(cfg.Health, health.NewMonitor())
+	if cfg.Network, cfg.Peers, err = c.connect(ctx, s, cfg.Network, cfg.Peers); err != nil {
+		return nil, err
+	}
 	if err := c.guard(ctx, s, cfg.Genesis, cfg.Engine); err != nil {
 		return nil, err
 	}

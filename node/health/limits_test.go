@@ -23,7 +23,9 @@ type reservingNetwork struct {
 	limit          error
 }
 
-func (n *reservingNetwork) Retain(needed, useful []p2p.PeerID) {
+func (n *reservingNetwork) Transport() p2p.Network { return n }
+
+func (n *reservingNetwork) RetainFor(_ string, needed, useful []p2p.PeerID) {
 	n.needed = needed
 	n.useful = useful
 }

@@ -11,13 +11,13 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/rejoin"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
 
-// Network is a p2p.Network and p2p.Connections over a go-libp2p host. Make one with Bind.
+// Network is a p2p.Network and p2p.Connections over a go-libp2p host. Make one with Listen or Bind.
 type Network struct {
 	host  host.Host
 	cfg   Config
@@ -33,12 +33,14 @@ type Network struct {
 	handlers handlers
 
 	parked *parked
-	rejoinHook
+	parkedHook
 }
 
 var (
 	_ p2p.Network     = (*Network)(nil)
 	_ p2p.Connections = (*Network)(nil)
+
+	_ guards.All[p2p.PeerID] = (*Network)(nil)
 )
 
 // Bind makes h a network for as long as s lives. It may have connections already. Two Networks may share a host if
@@ -54,7 +56,7 @@ func Bind(s *registry.Scope, h host.Host, cfg Config) (*Network, error) {
 		over:  stm.NewVar(false).Label("libp2p.over"),
 	}
 	n.parked = newParked(n)
-	n.rejoinHook = rejoin.NewHook[p2p.PeerID](n.parked)
+	n.parkedHook = guards.NewHook[p2p.PeerID](n.parked)
 	if own, ok := h.(*ownHost); ok {
 		n.reserve = own.reserve
 	}

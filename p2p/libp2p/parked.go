@@ -7,15 +7,15 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/synodkit/synod/internal/rejoin"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
-type rejoinHook = rejoin.Hook[p2p.PeerID]
+type parkedHook = guards.Hook[p2p.PeerID]
 
 // parked lists the open connections of a shared host that have no link, because their peer was
-// dropped, was refused or has failed a probe. It implements rejoin.Peers.
+// dropped, was refused or has failed a probe. It implements guards.Parked.
 type parked struct {
 	net   *Network
 	conns *stm.Var[[]parkedConn] // immutable slices
@@ -78,7 +78,7 @@ func (p *parked) dismissed(tx *stm.Tx, id p2p.PeerID) bool {
 	return slices.ContainsFunc(p.conns.Get(tx), func(c parkedConn) bool { return c.peer == id && c.dismissals > 0 })
 }
 
-// Absent implements rejoin.Peers.
+// Absent implements guards.Parked.
 func (p *parked) Absent(tx *stm.Tx) (peers []p2p.PeerID) {
 	for _, c := range p.conns.Get(tx) {
 		if len(p.net.table.Get(tx)[c.peer]) == 0 && !p.dismissed(tx, c.peer) {
@@ -88,12 +88,12 @@ func (p *parked) Absent(tx *stm.Tx) (peers []p2p.PeerID) {
 	return peers
 }
 
-// Excuse implements rejoin.Peers.
+// Excuse implements guards.Parked.
 func (p *parked) Excuse(id p2p.PeerID) {
 	_ = do(func(tx *stm.Tx) { p.recount(tx, canonicalID(id), func(n int) int { return max(n-1, 0) }) })
 }
 
-// Readmit implements rejoin.Peers.
+// Readmit implements guards.Parked.
 func (p *parked) Readmit(ctx context.Context, id p2p.PeerID) {
 	decoded, err := peer.Decode(string(id))
 	if err != nil || p.net.cfg.Refuse(id) {

@@ -6,13 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/internal/rejoin"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 )
 
 func TestDroppedPeerOfASharedHostIsAbsentOnceEachDisconnectIsExcused(t *testing.T) {
 	onMock(t, SharedHost, func(t *testing.T, m *mockHost) {
-		parked, a := rejoin.Of[p2p.PeerID](m.net), textID('a')
+		parked, a := guards.Of(m.net).Parked(), textID('a')
 		states := func() string { return m.named(m.net.Connected) + "|" + m.named(parked.Absent) }
 		m.connect("a")
 		b := m.connect("b")

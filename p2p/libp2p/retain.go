@@ -26,7 +26,7 @@ type retained struct {
 // Retain tells the host's connection manager which peers matter. Needed peers are protected from
 // trimming. Useful peers are tagged, so that others are trimmed first. A relay gets the standing of
 // the peers that are reached through it. Each call replaces the previous one, and the end of the
-// Network removes all of its tags. Malformed peer IDs are ignored. Package node calls it by itself.
+// Network removes all of its tags. Malformed peer IDs are ignored. Nodes and mesh.Run list their own peers by themselves.
 //
 // A host of [NewHost] has no connection manager. There needed peers get reserved places instead: see
 // the package comment. Call Retain before dialling them, and keep listing them while they are away.

@@ -47,8 +47,8 @@ type Config struct {
 	Network  Network
 	Sessions []Session
 
-	// Dial lists the addresses to stay connected to. Their peers are essential (see p2p.Conn), and
-	// are never banned for being slow.
+	// Dial lists the addresses to stay connected to. Their peers are essential (see p2p.Conn), get
+	// reserved places on a libp2p host, and are never banned for being slow.
 	Dial []string
 
 	// Scores receives violations. A peer that it refuses is disconnected and gets no sessions. With
@@ -58,19 +58,10 @@ type Config struct {
 
 	Tracer trace.Tracer[Failed]
 
-	// UnsupportedPause is how long Run leaves a peer alone that lacks a session's protocol, as most peers
-	// of a DHT do. It extends the 2 s of Session.Start, and ends early if that peer opens a session. Peers
-	// of Dial are exempt. The default is no pause.
+	// UnsupportedPause is the longest that Run leaves a peer alone that lacks a session's protocol, as most
+	// peers of a DHT do. The pause doubles from 2 s, extends the 2 s of Session.Start, and ends early if that
+	// peer opens a session. Peers of Dial are exempt. The default is a minute.
 	UnsupportedPause time.Duration
-}
-
-// Failed reports a dial or a session that has ended with an error, or an error that a session has
-// passed to p2p.Conn.Failed.
-type Failed struct {
-	Address  string     // of a dial
-	Peer     p2p.PeerID // of a session
-	Protocol string     // the name of a session's protocol
-	Err      error
 }
 
 func (c Config) validate() error {

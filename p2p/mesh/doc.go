@@ -7,8 +7,7 @@
 //
 // A shared libp2p host keeps the connection of a dropped peer, which therefore does not dial again. Run
 // probes such a peer every 2 s, and takes it back once it answers and is neither banned nor refused.
-// A peer that the program has disconnected stays out, as libp2p's Network.Disconnect describes. If you wrap
-// that network, embed the *libp2p.Network itself, since Run cannot do this through an interface.
+// A peer that the program has disconnected stays out, as libp2p's Network.Disconnect describes.
 //
 // # Concurrency
 //
@@ -25,6 +24,5 @@
 //
 // Run opens one session per peer and protocol, and serves Session.ServeMax of them. A further
 // one replaces the oldest. The network bounds the peers and their streams. Run has no handshake,
-// discovery or bandwidth limit: see packages handshake, governor and account. Without
-// Config.UnsupportedPause, Run asks a peer that lacks a protocol again every 1 to 2 s.
+// discovery or bandwidth limit: see packages handshake, governor and account.
 package mesh

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/rejoin"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/stm"
@@ -15,19 +15,20 @@ import (
 // sharedHost is a network that keeps the connections of dropped peers, and notes what is done to them.
 type sharedHost struct {
 	mesh.Network
-	rejoin.Hook[p2p.PeerID]
+	guards.Hook[p2p.PeerID]
 	absent stm.Var[[]p2p.PeerID]
 	calls  []string
 }
 
 func (w world) runOnSharedHost(c mesh.Config) *sharedHost {
 	host := &sharedHost{Network: w.join("a")}
-	host.Hook = rejoin.NewHook[p2p.PeerID](host)
+	host.Hook = guards.NewHook[p2p.PeerID](host)
 	c.Network = host
 	w.scope.Go("a", func(ctx context.Context) error { return mesh.Run(ctx, c) })
 	return host
 }
 
+func (h *sharedHost) Transport() p2p.Network         { return h }
 func (h *sharedHost) Absent(tx *stm.Tx) []p2p.PeerID { return h.absent.Get(tx) }
 func (h *sharedHost) Excuse(peer p2p.PeerID)         { h.calls = append(h.calls, "excuse "+string(peer)) }
 

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"path"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/rejoin"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -23,11 +26,11 @@ func Run(ctx context.Context, c Config) error {
 	if err := c.Network.Handle(Protocols(c.Sessions)); err != nil {
 		return cmp.Or(ctx.Err(), err) // a network that ends with ctx may notice first
 	}
-	r := &runner{Config: c, dialled: stm.NewVar(make([]p2p.PeerID, len(c.Dial))).Label("mesh.dialled")}
-	r.parked = rejoin.Of[p2p.PeerID](c.Network)
-	if c.UnsupportedPause > 0 {
-		r.silent = tmap.New[string, struct{}]().Label("mesh.silent")
-	}
+	r := newRunner(c)
+	// Otherwise public peers could take the places of the dialled ones. Several runs may share a transport.
+	transport, owner := guards.Of(c.Network), fmt.Sprintf("mesh.Run %p", r)
+	transport.RetainFor(owner, peersOf(c.Dial), nil)
+	defer transport.RetainFor(owner, nil, nil)
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		for i, address := range c.Dial {
 			s.Go("dial "+address, func(ctx context.Context) error { return r.dial(ctx, i) })
@@ -50,12 +53,29 @@ func Run(ctx context.Context, c Config) error {
 // runner is one call of Run.
 type runner struct {
 	Config
-	dialled *stm.Var[[]p2p.PeerID]   // the peer that was last reached at each address of Dial
-	parked  rejoin.Peers[p2p.PeerID] // nil if the network never keeps the connection of a dropped peer
+	dialled *stm.Var[[]p2p.PeerID]    // the peer that was last reached at each address of Dial
+	parked  guards.Parked[p2p.PeerID] // nil if the network never keeps the connection of a dropped peer
 
-	// silent has a key while its peer has opened no session since our latest attempt began. It is nil
-	// without UnsupportedPause.
+	// silent has a key while its peer has opened no session since our latest attempt began.
 	silent *tmap.Map[string, struct{}]
+}
+
+func newRunner(c Config) *runner {
+	c.UnsupportedPause = cmp.Or(c.UnsupportedPause, unsupportedPauseDefault)
+	return &runner{
+		Config:  c,
+		dialled: stm.NewVar(make([]p2p.PeerID, len(c.Dial))).Label("mesh.dialled"),
+		parked:  guards.Of(c.Network).Parked(),
+		silent:  tmap.New[string, struct{}]().Label("mesh.silent"),
+	}
+}
+
+// peersOf returns the identities with which addresses end.
+func peersOf(addresses []string) (peers []p2p.PeerID) {
+	for _, address := range addresses {
+		peers = append(peers, p2p.PeerID(path.Base(address)))
+	}
+	return peers
 }
 
 func (r *runner) dial(ctx context.Context, i int) error {
@@ -77,11 +97,14 @@ func (r *runner) dial(ctx context.Context, i int) error {
 func (r *runner) startWithAll(ctx context.Context, session Session) error {
 	return ForEach(ctx, r.admittedPeers, func(ctx context.Context, peer p2p.PeerID) error {
 		defer r.setSilent(ctx, peer, session, false)
+		var pause time.Duration // after the latest attempt
 		return Backoff{Min: retryMin, Max: retryMax}.Repeat(ctx, func(ctx context.Context) error {
 			r.setSilent(ctx, peer, session, true) // first, since the peer may start while its refusal travels
 			err := r.start(ctx, session, peer)
 			if errors.Is(err, p2p.ErrProtocol) && !crashed(err) {
-				r.pauseUnsupported(ctx, peer, session)
+				pause = r.pauseUnsupported(ctx, peer, session, pause)
+			} else {
+				pause = 0
 			}
 			return err
 		})
@@ -102,14 +125,19 @@ func (r *runner) start(ctx context.Context, session Session, peer p2p.PeerID) er
 // route returns the responder of a stream, or nil and the code with which to refuse it.
 func (r *runner) route(ctx context.Context, in p2p.Incoming) (responder, p2p.Code) {
 	i := slices.IndexFunc(r.Sessions, func(x Session) bool { return x.Serve != nil && x.Protocol.ID() == in.Protocol })
-	banned, err := stm.Query(ctx, func(tx *stm.Tx) bool { return r.banned(tx, in.Peer) })
+	banned, err := stm.Query(ctx, func(tx *stm.Tx) bool {
+		banned := r.banned(tx, in.Peer)
+		if !banned && i >= 0 {
+			r.noteInbound(tx, in.Peer)
+		}
+		return banned
+	})
 	if banned || err != nil {
 		return nil, p2p.CodeShutdown
 	}
 	if i < 0 { // the network accepts more than we serve, as a simulated one does by default
 		return nil, p2p.CodeNoProtocol
 	}
-	r.noteInbound(ctx, in.Peer)
 	session := r.Sessions[i]
 	return func(ctx context.Context) error {
 		err := session.Serve(ctx, r.conn(session, in.Peer, in.Stream))

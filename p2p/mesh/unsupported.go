@@ -3,22 +3,22 @@ package mesh
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
+const unsupportedPauseDefault = time.Minute
+
 // silentKey returns the key of a peer and a session in runner.silent.
 func silentKey(peer p2p.PeerID, session Session) string {
 	return session.Protocol.ID() + " " + string(peer)
 }
 
-// setSilent adds a key to runner.silent or removes it. Without Config.UnsupportedPause it does nothing.
+// setSilent adds a key to runner.silent or removes it.
 func (r *runner) setSilent(ctx context.Context, peer p2p.PeerID, session Session, silent bool) {
-	if r.UnsupportedPause == 0 {
-		return
-	}
 	key := silentKey(peer, session)
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { // it does not wait
 		if silent {
@@ -31,18 +31,20 @@ func (r *runner) setSilent(ctx context.Context, peer p2p.PeerID, session Session
 }
 
 // noteInbound ends the pauses for a peer that has opened a session, since it may have just started.
-func (r *runner) noteInbound(ctx context.Context, peer p2p.PeerID) {
+func (r *runner) noteInbound(tx *stm.Tx, peer p2p.PeerID) {
 	for _, session := range r.Sessions {
-		r.setSilent(ctx, peer, session, false)
+		if session.Start != nil {
+			r.silent.Delete(tx, silentKey(peer, session))
+		}
 	}
 }
 
-// pauseUnsupported waits for Config.UnsupportedPause, unless the peer opens a session or is essential.
-func (r *runner) pauseUnsupported(ctx context.Context, peer p2p.PeerID, session Session) {
-	if r.UnsupportedPause == 0 {
-		return
-	}
-	timer := env.NewTimer(ctx, r.UnsupportedPause)
+// pauseUnsupported leaves a peer alone for twice as long as the last time, and returns how long that is.
+// Short pauses come first, so that a peer that starts late is found soon. The pause ends early if the
+// peer opens a session or is essential.
+func (r *runner) pauseUnsupported(ctx context.Context, peer p2p.PeerID, session Session, last time.Duration) time.Duration {
+	pause := min(max(2*last, retryMax), r.UnsupportedPause)
+	timer := env.NewTimer(ctx, pause)
 	defer timer.Stop()
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { // the caller notices the end of ctx
 		_, silent := r.silent.Get(tx, silentKey(peer, session))
@@ -50,4 +52,5 @@ func (r *runner) pauseUnsupported(ctx context.Context, peer p2p.PeerID, session 
 		tx.Check(!silent || essential || timer.Fired(tx))
 		return nil
 	})
+	return pause
 }

@@ -49,9 +49,9 @@ func TestUnsupportedPauseSparesOnlyPeersThatAreNotDialled(t *testing.T) {
 		config      mesh.Config
 		least, most int // refusals in 20 s
 	}{
-		"by default":   {mesh.Config{}, 10, 30},
-		"with a pause": {mesh.Config{UnsupportedPause: time.Minute}, 1, 1},
-		"dialled":      {mesh.Config{UnsupportedPause: time.Minute, Dial: []string{"b"}}, 10, 30},
+		"by default":         {mesh.Config{}, 4, 4}, // after pauses of 2, 4 and 8 s
+		"with a short limit": {mesh.Config{UnsupportedPause: 2 * time.Second}, 5, 10},
+		"dialled":            {mesh.Config{Dial: []string{"b"}}, 11, 30},
 	} {
 		simulate(t, func(w world) {
 			c.config.Sessions = new(counter).sessions("x")
@@ -82,19 +82,20 @@ func TestPeerThatOpensASessionEndsAllItsPauses(t *testing.T) {
 }
 
 func TestPeerThatOnlyServesIsFoundAfterThePause(t *testing.T) {
-	simulate(t, func(w world) {
-		var ours, theirs counter
-		a, b := w.besideStranger(mesh.Config{Sessions: ours.sessions("x"), UnsupportedPause: 50 * time.Second}, 0)
-		w.settle()
-		a.supported = true
-		late := theirs.sessions("x")
-		late[0].Start = nil
-		w.scope.Go("b", func(ctx context.Context) error { return mesh.Run(ctx, mesh.Config{Network: b, Sessions: late}) })
-		w.settle()
-		w.Zero(theirs.open)
-		w.settle()
-		w.Equal(1, theirs.open)
-	})
+	for late, foundWithin := range map[time.Duration]time.Duration{time.Second: 2 * time.Second, time.Hour: 62 * time.Second} {
+		simulate(t, func(w world) {
+			var ours, theirs counter
+			a, b := w.besideStranger(mesh.Config{Sessions: ours.sessions("x")}, 0)
+			w.NoError(env.Sleep(w.ctx, late))
+			w.LessOrEqual(a.refusals, 5+int(late/time.Minute))
+			a.supported = true
+			served := theirs.sessions("x")
+			served[0].Start = nil
+			w.scope.Go("b", func(ctx context.Context) error { return mesh.Run(ctx, mesh.Config{Network: b, Sessions: served}) })
+			w.NoError(env.Sleep(w.ctx, foundWithin))
+			w.Equal(1, theirs.open, late)
+		})
+	}
 }
 
 func TestSessionOfAnotherPeerEndsNoPause(t *testing.T) {
@@ -107,10 +108,11 @@ func TestSessionOfAnotherPeerEndsNoPause(t *testing.T) {
 		}
 		w.run("a", mesh.Config{Sessions: sessions, UnsupportedPause: time.Hour})
 		w.run("b", mesh.Config{Dial: []string{"a"}})
-		w.settle()
+		w.NoError(env.Sleep(w.ctx, 10*time.Minute)) // the next attempt is seven minutes away
+		before := attempts["b"]
 		w.run("c", mesh.Config{Sessions: new(counter).sessions("x"), Dial: []string{"a"}})
 		w.settle()
-		w.Equal(1, attempts["b"])
+		w.Equal(before, attempts["b"])
 	})
 }
 

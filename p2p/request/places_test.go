@@ -11,7 +11,6 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/sim/simnet"
 )
@@ -133,8 +132,7 @@ type needing struct {
 	needed p2p.PeerID
 }
 
-var _ interface{ Needs(p2p.PeerID) bool } = (*libp2p.Network)(nil)
-
+func (n needing) Transport() p2p.Network     { return n }
 func (n needing) Needs(peer p2p.PeerID) bool { return peer == n.needed }
 
 // Twenty strangers would each take 3 calls of 16 MiB, and all public peers together get 15.

@@ -7,14 +7,10 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
-
-// retainer is a Network that keeps places for the peers that matter.
-type retainer interface {
-	RetainFor(owner string, needed, useful []p2p.PeerID)
-}
 
 // ranking is the standing of a router's peers. Its lists are sorted and immutable.
 type ranking struct {
@@ -51,9 +47,8 @@ func (r *Router) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
 
 // keepRanking keeps the ranking current, and the network informed of it, until ctx ends.
 func (r *Router) keepRanking(ctx context.Context) error {
-	retain := func(_, _ []p2p.PeerID) {}
-	if network, ok := r.config.Network.(retainer); ok {
-		retain = func(needed, useful []p2p.PeerID) { network.RetainFor("host.Router", needed, useful) }
+	retain := func(needed, useful []p2p.PeerID) {
+		guards.Of(r.config.Network).RetainFor("host.Router", needed, useful)
 	}
 	defer retain(nil, nil)
 	for first := true; ; first = false {
@@ -126,7 +121,7 @@ func (r *Router) noteProof(tx *stm.Tx, group routed, id consensus.ID, peer p2p.P
 
 // noteSpeaker records a peer that has opened a stream, if it is useful, and forgets those that have left.
 func (r *Router) noteSpeaker(ctx context.Context, peer p2p.PeerID) {
-	if _, retains := r.config.Network.(retainer); !retains {
+	if !guards.Of(r.config.Network).Retains() {
 		return
 	}
 	if _, known := r.speakers.Load(ctx).Get(peer); known || !r.config.Useful(ctx, peer) {

@@ -16,6 +16,8 @@ type retainingNetwork struct {
 	needed, useful []p2p.PeerID
 }
 
+func (n *retainingNetwork) Transport() p2p.Network { return n }
+
 func (n *retainingNetwork) RetainFor(_ string, needed, useful []p2p.PeerID) {
 	n.needed = needed
 	n.useful = useful

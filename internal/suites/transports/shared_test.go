@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/rejoin"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/stm"
@@ -48,7 +48,7 @@ func (p pair) invite(ctx context.Context) error {
 
 // readmit is an attempt of mesh.Run whose cancellation has not arrived yet.
 func (p pair) readmit(ctx context.Context) error {
-	rejoin.Of[p2p.PeerID](p.a).Readmit(ctx, p.b.Self())
+	guards.Of(p.a).Parked().Readmit(ctx, p.b.Self())
 	return nil
 }
 
@@ -95,7 +95,7 @@ func TestSilentPeerStaysOutAndIsForgottenWithItsConnection(t *testing.T) {
 	sharedQUIC.play(t, team.script(func(ctx context.Context, p pair) error {
 		absent := func(want int) func(context.Context) error {
 			return func(ctx context.Context) error {
-				return await(ctx, "absent peers", func(tx *stm.Tx) bool { return len(rejoin.Of[p2p.PeerID](p.a).Absent(tx)) == want })
+				return await(ctx, "absent peers", func(tx *stm.Tx) bool { return len(guards.Of(p.a).Parked().Absent(tx)) == want })
 			}
 		}
 		return inTurn(ctx, team.works, p.dropByPause, p.staysOut, absent(1), absent(0))

@@ -23,7 +23,7 @@ func ReadConsensus(dir string) (string, error) {
 	if c, err := ReadConfig(dir); err == nil && c.Consensus != "" {
 		return c.Consensus, nil
 	}
-	text, err := readText(filepath.Join(dir, consensusFile), anyFile)
+	text, err := readText(filepath.Join(dir, consensusFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}

@@ -54,7 +54,7 @@ func copyWithAccounts(to, from string, files ...string) error {
 		return err
 	}
 	for _, file := range files {
-		content, err := readFile(filepath.Join(from, file), genesisBytesMax, anyFile)
+		content, err := readFile(filepath.Join(from, file), genesisBytesMax)
 		if err == nil {
 			err = writeNew(filepath.Join(to, file), content, 0o600)
 		}

@@ -229,7 +229,7 @@ func Open(dir string) (Home, error) {
 // ReadGenesis reads the genesis in the directory of a network, or of a node.
 func ReadGenesis(dir string) (chain.Genesis, error) {
 	path := filepath.Join(dir, GenesisFile)
-	raw, err := readFile(path, genesisBytesMax, anyFile)
+	raw, err := readFile(path, genesisBytesMax)
 	if err != nil {
 		return chain.Genesis{}, err
 	}

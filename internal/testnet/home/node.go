@@ -221,7 +221,7 @@ func readConfig(dir string) (n Node, err error) {
 
 // readJSON reads a file that people edit, and returns the line of each field.
 func readJSON[T any](path string, into *T) (textfile.Lines, error) {
-	raw, err := readFile(path, configBytesMax, anyFile)
+	raw, err := readFile(path, configBytesMax)
 	if err != nil {
 		return nil, err
 	}

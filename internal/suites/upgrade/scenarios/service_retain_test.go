@@ -19,7 +19,15 @@ type retainingNetwork struct {
 	needed []p2p.PeerID
 }
 
-func (n *retainingNetwork) Retain(needed, _ []p2p.PeerID) { n.needed = needed }
+func (n *retainingNetwork) Transport() p2p.Network { return n }
+
+func (n *retainingNetwork) Retain(needed, useful []p2p.PeerID) { n.RetainFor("", needed, useful) }
+
+func (n *retainingNetwork) RetainFor(owner string, needed, _ []p2p.PeerID) {
+	if owner == "" {
+		n.needed = needed
+	}
+}
 
 func TestServiceLeavesRetainToItsProgram(t *testing.T) {
 	simulate(t, func(w *world) {

@@ -11,6 +11,7 @@ import (
 	"github.com/cometbft/cometbft/version"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/stm"
 )
@@ -52,10 +53,7 @@ func (r *Server) shownAppHash(after blocks.State, version uint8) []byte {
 
 // listeners returns the addresses at which peers reach this node, if the network knows them.
 func (r *Server) listeners() []string {
-	if network, ok := r.Network.(interface{ Addrs() []string }); ok {
-		return network.Addrs()
-	}
-	return nil
+	return guards.Of(r.Network).Addrs()
 }
 
 func (r *Server) netInfo(c *jsonrpc.Context) (*results.ResultNetInfo, error) {

@@ -3,6 +3,7 @@ package numbered
 import (
 	"context"
 
+	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -23,7 +24,7 @@ type Endpoint struct {
 	serving  *tmap.Map[p2p.PeerID, *registry.Scope] // the replies of each peer's latest stream
 	public   *gate.Semaphore                        // the bytes for the calls of public peers
 	arriving *gate.Semaphore                        // the bytes for their unfinished questions
-	retainer retainer                               // nil if the network retains nobody
+	needs    func(p2p.PeerID) bool                  // reports whether the program has retained a peer
 }
 
 // New returns an endpoint, which works while its Run does.
@@ -32,7 +33,7 @@ func New(kind Kind, network p2p.Network, reply Reply, codec Decoders) *Endpoint 
 	e.serving = tmap.New[p2p.PeerID, *registry.Scope]().Label("request.serving")
 	e.public = gate.NewSemaphore(publicBytesMax).Label("request.public")
 	e.arriving = gate.NewSemaphore(arrivingBytesMax).Label("request.arriving")
-	e.retainer, _ = network.(retainer)
+	e.needs = guards.Of(network).Needs
 	return e
 }
 

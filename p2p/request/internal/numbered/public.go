@@ -4,18 +4,11 @@ import (
 	"context"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
-// retainer is a network that the program has told which peers it needs, such as a libp2p.Network.
-type retainer interface {
-	Needs(peer p2p.PeerID) bool
-}
-
 func (s *server) isPublic(ctx context.Context) bool {
-	retained := s.endpoint.retainer != nil && s.endpoint.retainer.Needs(s.conn.Peer)
-	return !retained && !s.conn.IsEssential(ctx)
+	return !s.endpoint.needs(s.conn.Peer) && !s.conn.IsEssential(ctx)
 }
 
 // keep stores an unfinished question, whose latest part is new, or fails its call if there is no room.
