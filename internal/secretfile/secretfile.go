@@ -1,8 +1,3 @@
-// Package secretfile reads the short text files that hold private keys.
-//
-// # Concurrency
-//
-// The package has no state.
 package secretfile
 
 import (
@@ -19,7 +14,7 @@ const bytesMax = 2048
 
 // Read returns a file's text without outer space, in whatever encoding an editor has saved it. It refuses
 // a file that others may read. Mode 0440 passes, because that is how Kubernetes mounts a Secret for a
-// process that is not root. No error contains any of the text.
+// process that is not root.
 func Read(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {

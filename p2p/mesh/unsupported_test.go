@@ -74,7 +74,7 @@ func TestPeerThatOpensASessionEndsAllItsPauses(t *testing.T) {
 			late := append(others.sessions("x"), others.sessions("y")...)
 			late[1].Start = nil
 			w.scope.Go("b", func(ctx context.Context) error { return mesh.Run(ctx, mesh.Config{Network: b, Sessions: late}) })
-			w.NoError(env.Sleep(w.ctx, 4*time.Second))
+			w.NoError(env.Sleep(w.ctx, 2*time.Second))
 			w.Equal(2, x.open, name)
 			w.Equal(1, y.open, name)
 		})
@@ -134,7 +134,7 @@ func TestAttemptOfAnotherProtocolBringsNoPauseBack(t *testing.T) {
 		w.scope.Go("b", func(ctx context.Context) error {
 			return mesh.Run(ctx, mesh.Config{Network: b, Sessions: new(counter).sessions("x")})
 		})
-		w.settle()
+		w.NoError(env.Sleep(w.ctx, 5*time.Second)) // a pause would last another second
 		w.Equal(2, attempts)
 	})
 }
