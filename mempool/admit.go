@@ -14,7 +14,7 @@ func (p *pool[S, X]) Submit(ctx context.Context, raw []byte) (chain.Hash, error)
 	a := admission[S, X]{p: p, id: chain.HashOf(raw), size: len(raw), own: true}
 	l, err := a.run(ctx, raw)
 	if err != nil || l == nil {
-		return a.id, p.unlessIncluded(ctx, a.id, err)
+		return a.id, p.unlessIncluded(ctx, a.id, raw, err)
 	}
 	return a.id, p.awaitDurable(ctx, l)
 }
@@ -174,7 +174,7 @@ func (a *admission[S, X]) inspect(tx *stm.Tx, needsRoom bool) (look[S, X], error
 		return out, full(c, a.lane)
 	}
 	if a.own {
-		if err := a.p.journal.room(tx, a.size); err != nil {
+		if _, err := a.p.journalRoom(tx, c, a.size); err != nil {
 			return out, err
 		}
 	}
@@ -217,6 +217,7 @@ func (a *admission[S, X]) known(tx *stm.Tx, r *record[X], c *content[S, X]) (loo
 	if r.stage == Included {
 		_, _ = a.p.late.Put(tx, up.local) // never full, never closed
 		a.p.journal.mark(tx, up.local, true)
+		a.p.noteRan(tx, it, r.at())
 	}
 	a.p.index.put(tx, &up)
 	out.local = up.local
@@ -236,7 +237,7 @@ func (a *admission[S, X]) append(tx *stm.Tx, c *content[S, X], state S) (look[S,
 	}
 	if a.own {
 		var err error
-		if out.local, err = a.p.journal.enter(tx, a.item); err != nil {
+		if out.local, err = a.p.journalPending(tx, c, a.item); err != nil {
 			return out, err
 		}
 	}

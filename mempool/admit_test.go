@@ -152,11 +152,13 @@ func TestJournalBoundsItsBytes(t *testing.T) {
 			r.submit(ctx, nil, nth(0), nth(1))
 			r.forge(ctx, nth(0), nth(1))
 			require.Empty(t, r.pending(ctx))
-			r.submit(ctx, ErrFull, nth(2))
+			r.submit(ctx, nil, nth(2)) // in the spare place
+			r.submit(ctx, ErrFull, nth(3))
+			r.forge(ctx, nth(2))
 			for range r.k {
 				r.forge(ctx)
 			}
-			r.submit(ctx, nil, nth(2))
+			r.submit(ctx, nil, nth(3), nth(4))
 		})
 	})
 }

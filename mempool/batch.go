@@ -73,7 +73,7 @@ func (p *pool[S, X]) SubmitBatch(ctx context.Context, raws [][]byte) []Receipt {
 		if entry != nil && receipts[i].Err == nil { // a refused transaction may have an entry from before
 			receipts[i].Err = p.awaitDurable(ctx, entry)
 		} else {
-			receipts[i].Err = p.unlessIncluded(ctx, receipts[i].ID, receipts[i].Err)
+			receipts[i].Err = p.unlessIncluded(ctx, receipts[i].ID, raws[i], receipts[i].Err)
 		}
 	}
 	return receipts

@@ -21,14 +21,14 @@ func TestDefaultsAndExtremesOfTheConfig(t *testing.T) {
 	require.Equal(t, Limits{
 		CountMax: 32768, BytesMax: 32 << 20, TxBytesMax: 64 << 10, LocalMax: 32768, HistoryMax: 16384,
 		CostMax: 1 << 30, AgeMax: 1 << 30, RemoteMax: 16384, RemoteBytesMax: 16 << 20,
-		QueueMax: 1024, QueueBytesMax: 4 << 20, QueueAgeMax: 256, LocalQueueAgeMax: 1 << 30, CrowdedQueueAgeMax: 1 << 30,
+		QueueMax: 1024, QueueBytesMax: 4 << 20, QueueAgeMax: 256, LocalQueueAgeMax: 1 << 30, CrowdedQueueAgeMax: 256,
 	}, defaults)
 
 	cfg.Limits = Limits{CountMax: 100, LocalMax: 20, AgeMax: 7}
 	p, _, err := openIdle(t.Context(), cfg)
 	require.NoError(t, err)
 	derived := p.Limits()
-	require.Equal(t, []int{90, 7, 7}, []int{derived.RemoteMax, derived.LocalQueueAgeMax, derived.CrowdedQueueAgeMax})
+	require.Equal(t, []int{90, 7, 256}, []int{derived.RemoteMax, derived.LocalQueueAgeMax, derived.CrowdedQueueAgeMax})
 
 	require.NoError(t, (&Limits{TxBytesMax: 1 << 20}).complete())
 	require.ErrorContains(t, (&Limits{TxBytesMax: 1<<20 + 1}).complete(), "TxBytesMax")

@@ -17,7 +17,8 @@ type attempt struct {
 type outcome[X any] struct {
 	arrived []slot[X] // none of the rest has happened
 
-	next uint64 // ticket
+	next   uint64      // ticket
+	notRun []*local[X] // what unparsed.notRun becomes
 
 	included, refused, revived, entered, queued []fate[X]
 	stats                                       Stats
@@ -47,7 +48,9 @@ func (t *syncer[S, X]) commit(ctx context.Context, m *move[S, X], q *pass[S, X],
 			return out, nil
 		}
 		t.record(tx, m, q, &out)
+		out.notRun = t.reviewUnparsed(tx, m)
 		t.noteProgress(tx, m.fragment)
+		t.p.advance(tx, m.fragment, t.missed, out.included)
 		if !m.recordsAll(&t.p.cfg.Limits) {
 			t.p.nextGeneration(tx)
 		}

@@ -24,7 +24,8 @@ type Ledger[S, X any] interface {
 	// Under Mysticeti and Bullshark it decides what a block holds, so its verdict must be the same on every node and in every release.
 	Check(s S, x X) (S, error)
 
-	// Transactions are the bytes of those in a block, in order; none if the body cannot be read.
+	// Transactions are the bytes of those in a block, in order. After an error the pool cannot tell what the block holds, so it checks all
+	// transactions again, and its refusals are in doubt ([ErrUnsure]). An error that wraps ledger.ErrLocal counts as a failure of Config.Block.
 	Transactions(b chain.Block) ([][]byte, error)
 }
 
@@ -49,10 +50,11 @@ type Limits struct {
 	QueueAgeMax   int // blocks after which a remote one expires; default 256
 
 	// LocalQueueAgeMax is the same for a local one, which then leaves the journal. The default is
-	// AgeMax, which lets clients fill the queue for ever, so set it on a node that serves strangers.
+	// AgeMax, so that an accepted transaction waits for as long as there is room.
 	LocalQueueAgeMax int
 	// CrowdedQueueAgeMax lowers LocalQueueAgeMax while queued transactions take over half of the queue
-	// or of the journal. It protects such a node too, and drops nothing while there is room.
+	// or of the journal, so that nobody fills those for good. The default is LocalQueueAgeMax if that
+	// is set, and otherwise 256.
 	CrowdedQueueAgeMax int
 }
 
@@ -93,7 +95,7 @@ type Config[S, X any] struct {
 	K int
 
 	Limits Limits
-	Tracer trace.Tracer[Event] // called on the task that made the event, after it is true
+	Tracer trace.Tracer[Event] // called on the task that made the event, after it is true; see [Pool.Lagging]
 
 	// Final says that a selected block is never rolled back or lost, as with BFT protocols and Raft. Its
 	// transactions then leave the journal and memory at once, not after K blocks.
@@ -101,10 +103,6 @@ type Config[S, X any] struct {
 
 	// Index, if set, lets Status and Submit recognize included transactions beyond Limits.HistoryMax.
 	Index Index
-
-	// DropMalformed makes Open refuse and delete the journal entries that Ledger.Parse rejects, as a
-	// new release of a ledger may. Otherwise Open fails with a *CorruptError.
-	DropMalformed bool
 }
 
 // complete fills in defaults and checks.
@@ -153,13 +151,14 @@ func (l *Limits) complete() error {
 	if l.RemoteBytesMax < l.TxBytesMax {
 		return bad("Limits.RemoteBytesMax", "is %d, at least TxBytesMax, which is %d", l.RemoteBytesMax, l.TxBytesMax)
 	}
+	crowdedDefault := cmp.Or(l.LocalQueueAgeMax, queueAgeDefault)
 	return cmp.Or(
 		complete("HistoryMax", &l.HistoryMax, historyDefault, limitMax),
 		complete("QueueMax", &l.QueueMax, queueDefault, limitMax),
 		complete("QueueBytesMax", &l.QueueBytesMax, queueBytesDefault, limitMax),
 		complete("QueueAgeMax", &l.QueueAgeMax, queueAgeDefault, limitMax),
 		complete("LocalQueueAgeMax", &l.LocalQueueAgeMax, l.AgeMax, limitMax),
-		complete("CrowdedQueueAgeMax", &l.CrowdedQueueAgeMax, l.AgeMax, limitMax),
+		complete("CrowdedQueueAgeMax", &l.CrowdedQueueAgeMax, crowdedDefault, limitMax),
 	)
 }
 

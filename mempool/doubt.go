@@ -1,7 +1,6 @@
 package mempool
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +35,15 @@ func (p *pool[S, X]) unlessInDoubt(ctx context.Context, id chain.Hash, err error
 	if !errors.Is(err, ErrRefused) && !errors.Is(err, ErrMalformed) {
 		return err
 	}
-	return stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { return cmp.Or(p.index.find(tx, id).doubt(), err) })
+	// The record comes first, since it is forgotten only after its receipt is queued.
+	doubt := stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { return p.index.find(tx, id).doubt() })
+	if doubt != nil {
+		return doubt
+	}
+	if !errors.Is(err, ErrEarly) && p.journal.receipts.mayHave(ctx, id) { // an early one has not run
+		return fmt.Errorf("%w (%v)", ErrUnsure, err)
+	}
+	return err
 }
 
 // tell traces a new stage, unless it is the refusal of a transaction that has run or may have run.

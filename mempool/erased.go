@@ -27,7 +27,8 @@ type erasedPool interface {
 	Limits() Limits
 	Reject(ctx context.Context, rejections ...Rejection) error
 	erasedLane(name string) erasedLane
-	erasedSnapshot(tx *stm.Tx) (tip chain.Tip, state any, size share, entries erasedEntries)
+	selectedStatus(tx *stm.Tx, id chain.Hash) Status
+	erasedSnapshot(tx *stm.Tx, lagging bool) (tip chain.Tip, state any, size share, entries erasedEntries)
 }
 
 // erasedLane is a peerLane[any, any].
@@ -53,8 +54,11 @@ func (p *pool[S, X]) erasedLane(name string) erasedLane { return p.Lane(name) }
 
 func (l peerLane[S, X]) erasedAnew(tx *stm.Tx) erasedLane { return l.Anew(tx) }
 
-func (p *pool[S, X]) erasedSnapshot(tx *stm.Tx) (chain.Tip, any, share, erasedEntries) {
+func (p *pool[S, X]) erasedSnapshot(tx *stm.Tx, lagging bool) (chain.Tip, any, share, erasedEntries) {
 	c := p.content.Get(tx)
+	if !lagging {
+		c = p.selectedContent(tx, c)
+	}
 	return c.tip, c.state, c.size, erasedEntries{c, p}
 }
 
@@ -106,7 +110,7 @@ func openErased(ctx context.Context, s *registry.Scope, cfg Config[any, any]) (e
 func eraseConfig[S, X any](c Config[S, X]) Config[any, any] {
 	e := Config[any, any]{
 		Block: c.Block, Store: c.Store, K: c.K, Limits: c.Limits, Tracer: c.Tracer, Final: c.Final,
-		BlockAt: c.BlockAt, Index: c.Index, DropMalformed: c.DropMalformed,
+		BlockAt: c.BlockAt, Index: c.Index,
 	}
 	if c.Ledger != nil {
 		e.Ledger = eraseLedger(c.Ledger)

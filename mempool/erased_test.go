@@ -17,7 +17,7 @@ func poolOf[S, X any](p *Pool[S, X]) *pool[any, any] { return p.pool.(*pool[any,
 // openIdle is like Open, but starts no tasks.
 func openIdle[S, X any](ctx context.Context, cfg Config[S, X]) (*Pool[S, X], *syncer[any, any], error) {
 	p, t, err := open(ctx, eraseConfig(cfg))
-	return &Pool[S, X]{p}, t, err
+	return &Pool[S, X]{pool: p}, t, err
 }
 
 func TestErasingKeepsEveryConfigField(t *testing.T) {

@@ -26,8 +26,8 @@ var (
 )
 
 // ErrUnsure takes the place of a refusal, in [Status] and from Submit, if the transaction may have run in a
-// block that the pool has not read. Do not pay again, but look at the ledger's state. See Config.BlockAt.
-var ErrUnsure = errors.New("mempool: the transaction may have run in a block that the pool has missed")
+// block that the pool has not read or no longer remembers. Do not pay again, but look at the ledger's state.
+var ErrUnsure = errors.New("mempool: the transaction may have run already, so look at the ledger's state")
 
 // errOutbid is a reason for a RefusedError.
 var errOutbid = errors.New("there is no room, and it is worth less than what is pending")

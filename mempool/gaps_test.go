@@ -301,6 +301,7 @@ func TestLocalFailureStopsThePoolAndRefusesNothing(t *testing.T) {
 			err := r.try(ctx, func() { r.failure = ledger.ErrLocal; trigger() })
 			require.ErrorIs(t, err, ledger.ErrLocal)
 			require.NotErrorIs(t, err, ErrRefused)
+			r.pool = r.pool.Lagging() // the ledger can check nothing on the selection
 			r.expect(ctx, nth(1), Pending, nil)
 			require.Equal(t, []op{nth(0), nth(1)}, r.pending(ctx))
 			r.expect(ctx, nth(3), Queued, nil)
@@ -323,4 +324,23 @@ func TestFailureOnAnOutdatedStateIsRetried(t *testing.T) {
 			r.submit(ctx, nil, nth(0))
 		})
 	})
+}
+
+func TestCrowdedQueueExpiresByDefault(t *testing.T) {
+	for queued, want := range map[int]Stage{2: Queued, 3: Refused} {
+		withQueue(t, 1, Limits{QueueMax: 4}, func(ctx context.Context, r *queueRig) {
+			r.run(ctx, func() {
+				for i := range queued {
+					r.submit(ctx, nil, nth(1+i))
+				}
+				r.leap(ctx, 0, 255)
+				r.expect(ctx, nth(1), Queued, nil)
+				r.forge(ctx)
+				require.Equal(t, want, r.status(ctx, nth(1)).Stage)
+			})
+		})
+	}
+	l := Limits{LocalQueueAgeMax: 1000}
+	require.NoError(t, l.complete())
+	require.Equal(t, 1000, l.CrowdedQueueAgeMax)
 }

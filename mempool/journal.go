@@ -21,6 +21,9 @@ type local[X any] struct {
 	number  uint64      // in the journal
 	durable *gate.Latch // open once it is
 	marked  bool        // Open found a mark for it; see progress
+
+	spare    bool // the journal was full; see journalRoom
+	unparsed bool // the ledger no longer parses it, so item has only its ID and bytes
 }
 
 // prefix is that of all keys of the journal.
@@ -34,7 +37,11 @@ type journal[X any] struct {
 	queue  *pipeline.Batcher[change[X]] // usage bounds its entries, and an entry gains a mark or loses it at most once per move
 	usage  *stm.Var[usage]              // no semaphore: nobody waits for it, and Stats shows it
 
+	last     *stm.Var[lastEntry[X]]
+	unparsed *stm.Var[int] // stored entries that the ledger no longer parses, which usage leaves out
+
 	progress *progress // nil with an Index
+	receipts *receipts // nil with an Index
 
 	// accepted says when a transaction counts as accepted. A field, so that tests can plant the answer that would be wrong.
 	accepted func(tx *stm.Tx, l *local[X]) bool
@@ -53,6 +60,7 @@ const (
 	endEntry
 	setMark
 	clearMark
+	putReceipt
 )
 
 // usage is what the journal holds, ends not yet written included.
@@ -76,6 +84,8 @@ func newJournal[X any](s store.Store, l Limits) *journal[X] {
 	j := &journal[X]{
 		store: s, limits: l,
 		usage:    stm.NewVar(usage{}).Label("mempool.journal.usage"),
+		last:     stm.NewVar(lastEntry[X]{}).Label("mempool.journal.last"),
+		unparsed: stm.NewVar(0).Label("mempool.journal.unparsed"),
 		accepted: func(tx *stm.Tx, l *local[X]) bool { return l.durable.Left(tx) == 0 },
 	}
 	j.queue = pipeline.NewBatcher(pipeline.BatchConfig[change[X]]{
@@ -92,9 +102,16 @@ func (j *journal[X]) key(number uint64) []byte {
 // room is ErrFull, or nil if the journal would take that many bytes.
 func (j *journal[X]) room(tx *stm.Tx, bytes int) error {
 	if u := j.usage.Get(tx); u.count >= j.limits.LocalMax || bytes > j.limits.BytesMax-u.bytes {
-		return fmt.Errorf("%w: journal: %d local transactions, %d bytes", ErrFull, u.count, u.bytes)
+		return fmt.Errorf("%w: journal: %d local transactions, %d bytes; Limits.LocalMax is %d and Limits.BytesMax is %d. "+
+			"An entry stays until its block is final, so higher limits allow more for each block",
+			ErrFull, u.count, u.bytes, j.limits.LocalMax, j.limits.BytesMax)
 	}
 	return nil
+}
+
+// isEmpty reports whether the store holds no entry, and none is on its way there.
+func (j *journal[X]) isEmpty(tx *stm.Tx) bool {
+	return j.usage.Get(tx).count == 0 && j.unparsed.Get(tx) == 0
 }
 
 // enter gives a transaction its place in the journal, or ErrFull.
@@ -110,9 +127,14 @@ func (j *journal[X]) reserve(tx *stm.Tx, bytes int) error {
 	if err := j.room(tx, bytes); err != nil {
 		return err
 	}
+	j.occupy(tx, bytes)
+	return nil
+}
+
+// occupy is reserve without regard to the limits.
+func (j *journal[X]) occupy(tx *stm.Tx, bytes int) {
 	u := j.usage.Get(tx)
 	j.usage.Set(tx, usage{u.count + 1, u.bytes + bytes, u.next})
-	return nil
 }
 
 func (j *journal[X]) release(tx *stm.Tx, bytes int) {
@@ -131,6 +153,7 @@ func (j *journal[X]) write(tx *stm.Tx, it *item[X]) *local[X] {
 
 // leave ends an entry.
 func (j *journal[X]) leave(tx *stm.Tx, l *local[X]) {
+	j.freeSpare(tx, l)
 	_, _ = j.queue.Put(tx, change[X]{l, endEntry}) // never full, never closed
 }
 
@@ -160,7 +183,7 @@ func (j *journal[X]) take(tx *stm.Tx) (next portionToWrite[X], err error) {
 		}
 	}
 	switch {
-	case j.usage.Get(tx).count == 0: // an empty journal needs no points
+	case j.isEmpty(tx): // an empty journal needs no points
 	case j.queue.Len(tx) == 0: // new points rely on all marks
 		next.points = j.progress.points(tx)
 	case !slices.ContainsFunc(next.changes, change[X].leavesUnmarked):
@@ -192,6 +215,7 @@ const (
 // commit makes changes durable, and then known. Ends need not be durable: at worst an entry is found again, and is old.
 func (j *journal[X]) commit(ctx context.Context, changes []change[X], points []chain.Point) error {
 	batch, level := new(store.Batch), store.Queued
+	var ran []chain.Hash
 	for _, c := range changes {
 		switch c.kind {
 		case addEntry:
@@ -209,6 +233,14 @@ func (j *journal[X]) commit(ctx context.Context, changes []change[X], points []c
 			batch.Put(markKey(c.local.number), nil)
 		case clearMark:
 			batch.Delete(markKey(c.local.number))
+		case putReceipt:
+			ran = append(ran, c.local.item.id)
+		}
+	}
+	if len(ran) > 0 {
+		level = max(level, store.Visible) // they leave the memory below
+		if err := j.receipts.add(batch, ran); err != nil {
+			return err
 		}
 	}
 	// A store may buffer queued batches for hundreds of blocks, and a crash would then put all refusals in doubt.
@@ -223,41 +255,53 @@ func (j *journal[X]) commit(ctx context.Context, changes []change[X], points []c
 		return fmt.Errorf("mempool: journal: %w", err)
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		u := j.usage.Get(tx)
-		for _, c := range changes {
-			switch c.kind {
-			case endEntry:
-				u.count, u.bytes = u.count-1, u.bytes-len(c.local.item.raw)
-			case addEntry:
-				c.local.durable.CountDown(tx)
-			}
-		}
-		j.usage.Set(tx, u)
+		j.publish(tx, changes)
 		return nil
 	})
 }
 
+// publish makes known that changes are in the store.
+func (j *journal[X]) publish(tx *stm.Tx, changes []change[X]) {
+	u := j.usage.Get(tx)
+	for _, c := range changes {
+		switch {
+		case c.kind == endEntry && c.local.unparsed:
+			j.unparsed.Set(tx, j.unparsed.Get(tx)-1)
+		case c.kind == endEntry:
+			u.count, u.bytes = u.count-1, u.bytes-len(c.local.item.raw)
+		case c.kind == addEntry:
+			c.local.durable.CountDown(tx)
+		case c.kind == putReceipt:
+			j.receipts.unwritten.Set(tx, j.receipts.unwritten.Get(tx).Delete(c.local.item.id))
+		}
+	}
+	j.usage.Set(tx, u)
+}
+
 var errKey = errors.New("not a number of eight bytes")
 
-// load reads the journal, in order. Nothing else uses it meanwhile. If lenient, it returns the
-// entries that do not parse instead of failing.
-func (j *journal[X]) load(ctx context.Context, parse func([]byte) (X, error), lenient bool) (out []*local[X], malformed []loaded[X], _ error) {
+// load reads the journal, in order. Nothing else uses it meanwhile. It returns the entries that do
+// not parse separately.
+func (j *journal[X]) load(ctx context.Context, parse func([]byte) (X, error)) (out []*local[X], malformed []loaded[X], _ error) {
 	var twice []*local[X]
 	var u usage
 	seen := map[chain.Hash]bool{}
 	decoded := pipeline.Map(j.entries, pipeline.PoolConfig{}, func(_ context.Context, e store.Entry) (loaded[X], error) {
 		l, err := j.decode(e, parse) // checks a signature, so on all cores
-		if err != nil && (!lenient || l == nil || isLocal(err)) {
+		if err != nil && (l == nil || isLocal(err)) {
 			return loaded[X]{}, &CorruptError{e.Key, err}
 		}
 		return loaded[X]{l, err}, nil
 	})
 	err := decoded(ctx, func(e loaded[X]) error {
 		l := e.local
-		u = usage{u.count + 1, u.bytes + len(l.item.raw), l.number + 1}
+		u.next = l.number + 1
 		if e.err != nil {
-			malformed = append(malformed, e)
-		} else if seen[l.item.id] {
+			l.unparsed, malformed = true, append(malformed, e)
+			return nil
+		}
+		u.count, u.bytes = u.count+1, u.bytes+len(l.item.raw)
+		if seen[l.item.id] {
 			twice = append(twice, l)
 		} else {
 			seen[l.item.id], out = true, append(out, l)
@@ -269,6 +313,7 @@ func (j *journal[X]) load(ctx context.Context, parse func([]byte) (X, error), le
 	}
 	return out, malformed, stm.Do(ctx, func(tx *stm.Tx) error {
 		j.usage.Set(tx, u)
+		j.unparsed.Set(tx, len(malformed))
 		for _, l := range twice {
 			j.leave(tx, l)
 		}

@@ -70,12 +70,9 @@ func TestCorruptJournal(t *testing.T) {
 		key   string
 		value []byte
 	}{
-		"no transaction": {entryKey(1), []byte("?")},
-		"empty":          {entryKey(1), nil},
-		"short number":   {prefix + "1234567", good},
-		"long number":    {entryKey(1) + "0", good},
-		"no number":      {prefix, good},
-		"bad signature":  {entryKey(1), op{Account: "a", Bad: true}.raw()},
+		"short number": {prefix + "1234567", good},
+		"long number":  {entryKey(1) + "0", good},
+		"no number":    {prefix, good},
 	} {
 		mem := store.NewMemory()
 		put(t, mem, entryKey(0), good)

@@ -297,7 +297,7 @@ func withPool(t require.TestingT, cfg Config[*book, op], f func(ctx context.Cont
 func settle(ctx context.Context, p *testPool) (Snapshot[*book, op], error) {
 	return stm.Query(ctx, func(tx *stm.Tx) Snapshot[*book, op] {
 		f, _ := poolOf(p).cfg.Selection(tx)
-		s := p.Snapshot(tx)
+		s := p.Lagging().Snapshot(tx)
 		tx.Check(s.Tip == f.Tip())
 		return s
 	})

@@ -37,7 +37,7 @@ func (p *pool[S, X]) withIndex(tx *stm.Tx, id chain.Hash, s Status) Status {
 
 // unlessIncluded returns nil in place of the refusal of a transaction that is on the chain, and ErrUnsure
 // if it may be.
-func (p *pool[S, X]) unlessIncluded(ctx context.Context, id chain.Hash, refusal error) error {
+func (p *pool[S, X]) unlessIncluded(ctx context.Context, id chain.Hash, raw []byte, refusal error) error {
 	if p.cfg.Index == nil {
 		return p.unlessInDoubt(ctx, id, refusal)
 	}
@@ -47,12 +47,55 @@ func (p *pool[S, X]) unlessIncluded(ctx context.Context, id chain.Hash, refusal 
 	if !aboutTransaction {
 		return refusal
 	}
-	return stm.Do(ctx, func(tx *stm.Tx) error {
-		if at, err := p.cfg.Index.Lookup(tx, id); err != nil || at.BlockNo > 0 {
+	a := admission[S, X]{p: p, id: id, size: len(raw), own: true}
+	for {
+		at, err := stm.Atomically(ctx, func(tx *stm.Tx) (look[S, X], error) { return a.lookUp(tx, refusal) })
+		switch {
+		case err != nil:
 			return err
+		case at.local != nil:
+			return p.awaitDurable(ctx, at.local)
+		case at.settled:
+			return nil
 		}
-		return refusal
-	})
+		if a.size > p.cfg.Limits.TxBytesMax || a.parse(raw, at.content.tip) != nil {
+			return nil // it is on the chain, but could not return after a rollback
+		}
+	}
+}
+
+// lookUp settles a refused transaction by the Index. If a rollback can still reach its block, it gets a
+// journal entry, like one that the pool remembers. The result is not settled if that needs a.item.
+func (a *admission[S, X]) lookUp(tx *stm.Tx, refusal error) (look[S, X], error) {
+	p, settled := a.p, look[S, X]{settled: true}
+	at, err := p.cfg.Index.Lookup(tx, a.id)
+	switch {
+	case err != nil:
+		return settled, err
+	case at.BlockNo == 0:
+		return settled, refusal
+	case p.cfg.Final:
+		return settled, nil
+	}
+	own := p.position.Get(tx).fragment
+	if _, read := own.Index(at.Point); !read {
+		selected, _ := p.cfg.Selection(tx)
+		if at.BlockNo <= selected.Anchor().BlockNo || selected.Tip() == own.Tip() {
+			return settled, nil // no rollback reaches it
+		}
+		return settled, p.awaitMove(tx) // the pool would not notice the rollback of a block that it has not read
+	}
+	if err := p.failed.Get(tx); err != nil {
+		return settled, err
+	}
+	r := p.index.find(tx, a.id)
+	if r != nil && r.local != nil {
+		return look[S, X]{settled: true, local: r.local}, nil
+	}
+	if r == nil || r.stage == Refused {
+		r = &record[X]{id: a.id, stage: Included, end: &verdict{at: at}}
+	}
+	return a.known(tx, r, p.content.Get(tx))
 }
 
 // awaitIndex waits until the transactions up to a height may be forgotten.

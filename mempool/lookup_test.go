@@ -99,7 +99,7 @@ func TestIndexLeavesNoMalformedEntryInDoubt(t *testing.T) {
 		r.run(ctx, func() { r.submit(ctx, nil, paid, failed) })
 		r.leap(ctx, 0, 8, paid)
 		refused := r.traceRefusals()
-		r.cfg.Ledger, r.cfg.DropMalformed = stricter{}, true
+		r.cfg.Ledger = stricter{}
 		r.run(ctx, func() { r.expect(ctx, failed, Refused, ErrMalformed) })
 		require.False(t, refused[paid.id()])
 		require.True(t, refused[failed.id()])
@@ -153,6 +153,44 @@ func TestEveryRecordIsForgottenInTheEnd(t *testing.T) {
 				require.Zero(t, r.status(ctx, nth(0)), name)
 				require.Zero(t, r.status(ctx, queued), name)
 			})
+		})
+	}
+}
+
+func TestIndexedTransactionIsJournaledUntilItIsDeep(t *testing.T) {
+	for _, behind := range []bool{false, true} {
+		withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+			held, index := holdable(&r.cfg), fixedIndex{}
+			r.cfg.Index, r.cfg.Limits.HistoryMax = reachedIndex{index}, 1
+			old, recent := op{Account: "b"}, nth(1)
+			r.run(ctx, func() {
+				r.forge(ctx, old)
+				index[old.id()] = r.tip(ctx)
+				r.leap(ctx, 0, r.k)
+				if behind { // the pool's own tip refuses it as too early
+					recent = nth(9)
+					held.Store(ctx, true)
+					later, cancel := env.WithTimeout(ctx, 5*time.Second)
+					defer cancel()
+					env.AfterFunc(later, func() { held.Store(ctx, false) })
+				}
+				var block []op
+				for nonce := range recent.Nonce + 2 {
+					block = append(block, nth(nonce))
+				}
+				r.forge(ctx, block...)
+				index[recent.id()] = r.tip(ctx)
+				r.submit(ctx, nil, old, recent)
+				require.False(t, r.journaled(ctx, old))
+				require.True(t, r.journaled(ctx, recent))
+			})
+			delete(index, recent.id())
+			var predecessors []op
+			for nonce := range recent.Nonce {
+				predecessors = append(predecessors, nth(nonce))
+			}
+			r.leap(ctx, 1, 2, predecessors...)
+			r.run(ctx, func() { r.expect(ctx, recent, Pending, nil) })
 		})
 	}
 }

@@ -86,7 +86,7 @@ func flooded(t *testing.T, l Limits, plant func(*Limits)) (bytes int) {
 			if err := stm.Do(ctx, func(tx *stm.Tx) error { now.Set(tx, f.Trim(10)); return nil }); err != nil {
 				return err
 			}
-			if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(p.Snapshot(tx).Tip == h.Tip()); return nil }); err != nil {
+			if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(p.Lagging().Snapshot(tx).Tip == h.Tip()); return nil }); err != nil {
 				return err
 			}
 		}

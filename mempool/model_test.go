@@ -22,6 +22,11 @@ type model struct {
 	reads   bool                // a transaction for which there is no room, since it might be worth it
 	bridges bool                // the pool has Config.BlockAt
 	unsure  map[chain.Hash]bool // refused after blocks that were not read
+
+	receipts   map[chain.Hash]bool // entries that have ended after they ran, or in doubt
+	takenAt    chain.Tip           // the tip at which the journal last took a pending transaction
+	spareTaken bool                // one of those found it full
+	lates      int                 // transactions that have become local in their blocks
 }
 
 // known is a transaction that the model has.
@@ -31,6 +36,7 @@ type known struct {
 	stage Stage
 	at    chain.Tip
 	since chain.BlockNo // of a refused one: the height at which it first was
+	late  int           // of an included one that became local in its block: the model's lates then
 }
 
 func (m *model) find(id chain.Hash) *known {
@@ -94,7 +100,7 @@ func (m *model) add(o op, own bool) error {
 	if err == nil {
 		delete(m.unsure, o.id())
 	}
-	if own && err == ErrRefused && m.unsure[o.id()] {
+	if own && err == ErrRefused && (m.unsure[o.id()] || m.receipts[o.id()]) {
 		return ErrUnsure
 	}
 	return err
@@ -115,6 +121,8 @@ func (m *model) admit(o op, own bool) error {
 	}
 	fits := len(m.locals) < m.limits.LocalMax && bytesOf(m.locals)+len(o.raw()) <= m.limits.BytesMax
 	if k == nil && !on {
+		spare := !fits && (m.takenAt != m.tip() || len(m.pending) == 0 && !m.spareTaken)
+		fits = fits || spare
 		if o.Bad && m.reads && (!own || fits) {
 			return ErrMalformed
 		}
@@ -130,12 +138,16 @@ func (m *model) admit(o op, own bool) error {
 		}
 		k = &known{op: o, stage: Pending}
 		m.pending = append(m.pending, k)
+		if own {
+			m.takenAt, m.spareTaken = m.tip(), spare || m.spareTaken && m.takenAt == m.tip()
+		}
 	} else if own && !fits {
 		return ErrFull
 	}
 	if own {
 		if k == nil {
-			k = &known{op: o, stage: Included, at: at}
+			m.lates++
+			k = &known{op: o, stage: Included, at: at, late: m.lates}
 		}
 		k.local = true
 		m.locals = append(m.locals, k)
@@ -198,7 +210,7 @@ func (m *model) move(path []chain.Block, state *book, hidden bool) {
 	})
 	for _, k := range m.locals { // one that an earlier move found included may be in another block now
 		if at, ok := in[k.id()]; ok {
-			k.stage, k.at = Included, at
+			k.stage, k.at, k.late = Included, at, 0
 		}
 	}
 	m.settle(all, rollback, blind)
@@ -242,13 +254,17 @@ func (m *model) settle(all []*known, rollback, missed bool) {
 		if k.stage == Refused {
 			from = k.since
 		}
-		return k.stage != Pending && m.tip().BlockNo >= from+chain.BlockNo(m.k)
+		ends := k.stage != Pending && m.tip().BlockNo >= from+chain.BlockNo(m.k)
+		if ends && (k.stage == Included || m.unsure[k.id()]) {
+			m.receipts[k.id()] = true
+		}
+		return ends
 	})
 }
 
 // restart is a crash: what is not in the journal is gone.
 func (m *model) restart() {
-	m.pending = nil
+	m.pending, m.takenAt, m.spareTaken = nil, chain.Tip{}, false
 	m.horizon = chain.BlockNo(max(int(m.tip().BlockNo)-m.k, 0))
 	if m.bridges && len(m.locals) > 0 {
 		m.horizon = 0
@@ -258,13 +274,37 @@ func (m *model) restart() {
 	var all []*known
 	for _, k := range m.locals {
 		if at, on := m.included(k.id()); on && at.BlockNo > m.horizon {
-			k.stage, k.at = Included, at
+			k.stage, k.at, k.late = Included, at, 0
 			continue
 		}
 		k.stage = Pending
 		all = append(all, k)
 	}
 	m.settle(all, true, false)
+}
+
+// preview is what a Snapshot holds on a selection to which the pool has not moved yet.
+func (m *model) preview(path []chain.Block, state *book) []chain.Hash {
+	var all []*known
+	for n, b := range m.path {
+		if n < len(path) && path[n].Point() == b.Point() {
+			continue
+		}
+		var block []*known
+		for _, o := range opsOf(b) {
+			if k := m.find(o.id()); k != nil && k.stage == Included {
+				block = append(block, k)
+			}
+		}
+		slices.SortStableFunc(block, func(a, b *known) int { return a.late - b.late })
+		all = append(all, block...)
+	}
+	_, valid := (&model{state: state}).valid(append(all, m.pending...), func(*known) {})
+	out := []chain.Hash{}
+	for _, k := range valid {
+		out = append(out, k.id())
+	}
+	return out
 }
 
 // same compares the pool with the model.

@@ -252,7 +252,7 @@ func TestRejectionOutlastsAMoveThatBeginsAgain(t *testing.T) {
 			}
 			r.cfg.Block = func(ctx context.Context, at chain.Point) (chain.Block, error) {
 				if r.tip(ctx).BlockNo == 2 {
-					require.NoError(t, r.choose(ctx, query(ctx, r.pool.Snapshot).Tip, c.failure == errNoBlock))
+					require.NoError(t, r.choose(ctx, query(ctx, r.pool.Lagging().Snapshot).Tip, c.failure == errNoBlock))
 				}
 				return r.block(ctx, at)
 			}

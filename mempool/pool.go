@@ -27,6 +27,9 @@ type pool[S, X any] struct {
 	totals  *stm.Var[Stats]         // counts of the sync task
 	failed  *stm.Var[error]         // wraps ErrClosed
 
+	position *stm.Var[*position[S, X]] // on the tip of content
+	task     *stm.Var[string]          // the goroutine of the sync task
+
 	rejections *stm.Var[[]refusal[X]] // of pending transactions; Reject appends, the sync task empties
 	generation *stm.Var[uint64]       // see Lane.Generation
 
@@ -50,6 +53,8 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*pool[S, X], *syncer
 		totals:  stm.NewVar(Stats{}).Label("mempool.totals"),
 		failed:  stm.NewVar[error](nil).Label("mempool.failed"),
 	}
+	p.position = stm.NewVar(new(position[S, X])).Label("mempool.position")
+	p.task = stm.NewVar("").Label("mempool.task")
 	p.rejections = stm.NewVar[[]refusal[X]](nil).Label("mempool.rejections")
 	p.generation = stm.NewVar(uint64(0)).Label("mempool.generation")
 	p.late = queue.Unbounded[*local[X]](&p.lates).Label("mempool.late")
@@ -58,7 +63,7 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*pool[S, X], *syncer
 	p.gaps = stm.NewVar(newGaps[X]()).Label("mempool.gaps")
 	p.unblocked = queue.Unbounded[sequence](&p.unblocks).Label("mempool.unblocked")
 	p.progress = stm.NewVar(promotions{}).Label("mempool.promotions")
-	locals, malformed, err := p.journal.load(ctx, cfg.Ledger.Parse, cfg.DropMalformed)
+	locals, malformed, err := p.journal.load(ctx, cfg.Ledger.Parse)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -74,7 +79,7 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*pool[S, X], *syncer
 	if err := t.resume(ctx, locals); err != nil {
 		return nil, nil, err
 	}
-	return p, t, t.dropMalformed(ctx, malformed)
+	return p, t, t.refuseMalformed(ctx, malformed)
 }
 
 func (p *pool[S, X]) start(ctx context.Context, s *registry.Scope, t *syncer[S, X]) error {
@@ -113,6 +118,11 @@ func (p *pool[S, X]) close(ctx context.Context, cause error) {
 func (p *pool[S, X]) newItem(it item[X]) *item[X] {
 	if p.describer != nil {
 		it.traits = p.describer.Traits(it.x)
+		if it.traits.Space > 0 && len(it.traits.Parts) > 0 {
+			it.sender = it.traits.Parts[0]
+		} else {
+			it.sender = p.sequence(&it).sender
+		}
 	}
 	return &it
 }
@@ -143,8 +153,13 @@ func (p *pool[S, X]) Bytes(tx *stm.Tx, id chain.Hash) ([]byte, bool) {
 	return nil, false
 }
 
+// Status answers for the pool's own tip, as [Pool.Lagging] does.
 func (p *pool[S, X]) Status(tx *stm.Tx, id chain.Hash) Status {
-	r := p.index.find(tx, id)
+	return p.statusOf(tx, id, p.index.find(tx, id))
+}
+
+// statusOf is Status for a transaction with record r, which may be nil.
+func (p *pool[S, X]) statusOf(tx *stm.Tx, id chain.Hash, r *record[X]) Status {
 	if r == nil {
 		return p.withIndex(tx, id, Status{})
 	}

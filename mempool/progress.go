@@ -33,7 +33,7 @@ type progress struct {
 	stored []chain.Point
 }
 
-// loadProgress gives the journal its progress, and the loaded entries their marks.
+// loadProgress gives the journal its progress and receipts, and the loaded entries their marks.
 func (j *journal[X]) loadProgress(locals []*local[X], malformed []loaded[X]) error {
 	points, err := loadPoints(j.store)
 	if err != nil {
@@ -41,6 +41,9 @@ func (j *journal[X]) loadProgress(locals []*local[X], malformed []loaded[X]) err
 	}
 	marked, err := loadMarks(j.store)
 	if err != nil {
+		return err
+	}
+	if j.receipts, err = loadReceipts(j.store); err != nil {
 		return err
 	}
 	j.progress = &progress{stm.NewVar(chain.Fragment{}).Label("mempool.journal.checked"), points}

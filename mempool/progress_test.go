@@ -155,7 +155,7 @@ func TestMalformedEntryThatHasNotRunIsRefused(t *testing.T) {
 			r.forge(ctx, nth(0))
 		})
 		r.leap(ctx, 0, r.cfg.K)
-		r.cfg.Ledger, r.cfg.DropMalformed = stricter{}, true
+		r.cfg.Ledger = stricter{}
 		r.run(ctx, func() {
 			r.expectDoubt(ctx, nth(0))
 			r.expect(ctx, nth(1), Refused, errSignature)
@@ -168,7 +168,7 @@ func TestBusyChainPutsNoMalformedEntryInDoubt(t *testing.T) {
 		refused := r.traceRefusals()
 		r.run(ctx, func() { r.submit(ctx, nil, nth(0)) })
 		r.leap(ctx, 0, 8, op{Account: "b"}, op{Account: "c"}, op{Account: "d"})
-		r.cfg.Ledger, r.cfg.DropMalformed = stricter{}, true
+		r.cfg.Ledger = stricter{}
 		r.cfg.BlockAt, r.cfg.Limits.HistoryMax = r.blockAt, 2
 		r.run(ctx, func() { r.expect(ctx, nth(0), Refused, errSignature) })
 		require.True(t, refused[nth(0).id()])
@@ -192,7 +192,7 @@ func TestProgressIsStoredOnlyWhileItIsNeeded(t *testing.T) {
 				})
 				require.Equal(t, c.keys, r.keys("mempool-"))
 				r.run(ctx, func() { r.leap(ctx, 0, r.cfg.K) })
-				require.Empty(t, r.keys("mempool"))
+				require.Equal(t, r.keys("mempool-progress/ended"), r.keys("mempool"), "only receipts stay")
 			})
 		})
 	}

@@ -104,8 +104,8 @@ func TestFitOfReorderedTransactions(t *testing.T) {
 func TestOrderByRateIsSureToBeValidOnlyIfEachHasOnePart(t *testing.T) {
 	for parts, want := range []bool{false, true, false} {
 		var o order[any]
-		o = o.Set(0, &item[any]{traits: Traits{Value: 1, Space: 1, Parts: []string{"a", "b"}[:parts]}})
-		o = o.Set(1, &item[any]{traits: Traits{Value: 2, Space: 1, Parts: []string{"b"}}})
+		o = o.Set(0, &item[any]{sender: "a", traits: Traits{Value: 1, Space: 1, Parts: []string{"a", "b"}[:parts]}})
+		o = o.Set(1, &item[any]{sender: "b", traits: Traits{Value: 2, Space: 1, Parts: []string{"b"}}})
 		_, valid := rank(o)
 		require.Equal(t, want, valid, "%d parts", parts)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -26,6 +27,7 @@ type run struct {
 	store  *store.Memory
 	ledger Ledger[*book, op]
 	moved  *stm.Var[chain.Tip] // of the pool
+	held   *stm.Var[bool]      // the pool can read no block
 	ops    []op
 }
 
@@ -106,15 +108,24 @@ func (r *run) status(tx *stm.Tx, p *testPool) error {
 func (r *run) step(ctx context.Context, p *testPool) error {
 	switch r.draw(3, "step") {
 	case 0:
+		r.held.Store(ctx, true)
 		hide, err := r.chain(ctx)
 		if err != nil {
 			return err
 		}
+		now := query(ctx, r.w.now.Get)
+		path := query(ctx, func(tx *stm.Tx) []chain.Block { return r.w.path(tx, now.fragment.Tip()) })
+		if got, want := ids(query(ctx, p.Snapshot)), r.m.preview(path, now.state); !slices.Equal(got, want) {
+			return fmt.Errorf("before the pool has moved, the snapshot holds %v instead of %v", got, want)
+		}
+		if err := stm.Do(ctx, func(tx *stm.Tx) error { return r.w.agrees(tx, p, r.ops) }); err != nil {
+			return err
+		}
+		r.held.Store(ctx, false)
 		if _, err := settle(ctx, p); err != nil {
 			return err
 		}
-		now := query(ctx, r.w.now.Get)
-		r.m.move(query(ctx, func(tx *stm.Tx) []chain.Block { return r.w.path(tx, now.fragment.Tip()) }), now.state, hide)
+		r.m.move(path, now.state, hide)
 	case 1:
 		o := r.op()
 		if err, want := p.Offer(ctx, o.raw()), r.m.add(o, false); !errors.Is(err, want) || (err == nil) != (want == nil) {
@@ -135,6 +146,7 @@ func (r *run) compare(plant func(*testPool, *syncer[any, any])) error {
 	for range 3 {
 		cfg := r.w.config(r.store)
 		cfg.Limits = r.m.limits
+		r.held = holdable(&cfg)
 		if r.m.bridges {
 			cfg.BlockAt = r.w.blockAt
 		}
@@ -221,7 +233,7 @@ func newRun(t *rapid.T) *run {
 	if rapid.Bool().Draw(t, "few bytes") {
 		l.BytesMax = 120
 	}
-	m := &model{k: k, limits: l, bridges: rapid.Bool().Draw(t, "BlockAt"), unsure: map[chain.Hash]bool{}}
+	m := &model{k: k, limits: l, bridges: rapid.Bool().Draw(t, "BlockAt"), unsure: map[chain.Hash]bool{}, receipts: map[chain.Hash]bool{}}
 	return &run{T: t, w: newWorld(k), store: store.NewMemory(), moved: stm.NewVar(chain.Tip{}), m: m}
 }
 
@@ -271,6 +283,7 @@ func TestPlantedBugsAreCaught(t *testing.T) {
 		"a limit of the journal is ignored": func(p *testPool, _ *syncer[any, any]) {
 			poolOf(p).journal.limits.LocalMax++
 		},
+		"no receipt is found":                 func(p *testPool, _ *syncer[any, any]) { poolOf(p).journal.receipts.store = store.NewMemory() },
 		"entries leave the journal too early": func(p *testPool, _ *syncer[any, any]) { poolOf(p).cfg.K-- },
 		"a block that hides what it touches":  func(_ *testPool, t *syncer[any, any]) { t.parted = extensionsOf(eraseLedger(hiding{})).parted },
 		"parts that are not taken over":       func(_ *testPool, t *syncer[any, any]) { t.parted = extensionsOf(eraseLedger(stubborn{})).parted },

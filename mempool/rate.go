@@ -22,31 +22,28 @@ func (r rate) compare(other rate) int {
 // to be valid in that order.
 func rank[X any](o order[X]) (line []worth[X], valid bool) {
 	for _, it := range o.All() {
-		if it.traits.Space > 0 {
+		if it.traits.Space > 0 || it.sender != "" {
 			return byRate(o)
 		}
 	}
 	return byWorth(o), true
 }
 
-// byRate is rank for a ledger that gives Traits.Space. A transaction has the lowest rate among
-// itself and its sender's earlier ones. Later ones add nothing, since their fees may never be paid.
-// Other senders take nothing away, or anybody could delay an account by paying into it.
+// byRate is rank for a ledger that gives Traits.Space or is a Sequencer. A transaction has the lowest
+// rate among itself and its sender's earlier ones. Later ones add nothing, since their fees may never be
+// paid. Other senders take nothing away, or anybody could delay an account by paying into it.
 func byRate[X any](o order[X]) (line []worth[X], valid bool) {
 	line = make([]worth[X], 0, o.Len())
 	lowest := map[string]rate{}
 	independent := true
 	for ticket, it := range o.All() {
-		sender := ""
-		if len(it.traits.Parts) > 0 {
-			sender = it.traits.Parts[0]
-		}
-		r, known := lowest[sender]
+		r, known := lowest[it.sender]
 		if own := it.traits.rate(); !known || own.compare(r) < 0 {
 			r = own
-			lowest[sender] = own
+			lowest[it.sender] = own
 		}
-		independent = independent && len(it.traits.Parts) == 1
+		// Any other part may be shared with another sender, on whose transaction this one then depends.
+		independent = independent && len(it.traits.Parts) == 1 && it.traits.Parts[0] == it.sender
 		line = append(line, worth[X]{slot[X]{ticket, it}, r})
 	}
 	if slices.IsSortedFunc(line, worth[X].compareValue) {

@@ -154,3 +154,32 @@ func TestRechecksWithoutChangedParts(t *testing.T) {
 		}
 	})
 }
+
+// valued is the sequenced bank whose transactions have a value, and the given parts.
+type valued struct {
+	sponsored
+	parts func(op) []string
+}
+
+func (l valued) Traits(o op) Traits { return Traits{Value: uint64(o.Price), Parts: l.parts(o)} }
+
+func (valued) Sequence(o op) (string, uint64) { return o.Account, uint64(o.Nonce) }
+
+func TestFeeAloneOrdersTheBlocksOfASequencer(t *testing.T) {
+	cheap, carried, middle := op{Account: "a", Price: 1}, op{Account: "a", Nonce: 1, Price: 90}, op{Account: "b", Price: 5}
+	sponsor, guest := op{Account: "sponsor", Price: 2}, op{Account: "guest", Price: 50}
+	for name, parts := range map[string]func(op) []string{
+		"no parts":        func(op) []string { return nil },
+		"one shared part": func(op) []string { return []string{"all"} },
+	} {
+		w, cfg := pricedConfig(Limits{CountMax: 10})
+		cfg.Ledger = valued{parts: parts}
+		withPool(t, cfg, func(ctx context.Context, p *testPool) {
+			for _, o := range []op{cheap, carried, middle, sponsor, guest} {
+				require.NoError(t, p.Offer(ctx, o.raw()))
+			}
+			block := query(ctx, p.Snapshot).Fit(genesis, w.now.Load(ctx).state, 1000)
+			require.Equal(t, []op{middle, sponsor, cheap, carried, guest}, block, name)
+		})
+	}
+}

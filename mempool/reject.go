@@ -51,10 +51,11 @@ func (t *syncer[S, X]) excludeRejected(m *move[S, X]) {
 	}
 }
 
-// takeEvicted returns the journal entries that were rejected to make room.
+// takeEvicted returns the journal entries that were rejected to make room, or that hold a spare place.
+// No block comes for a rejected one, so its place must be free for another.
 func (t *syncer[S, X]) takeEvicted() (out []*kept[X]) {
 	for _, r := range t.rejected {
-		if k := t.kept.aside[r.item.id]; k != nil && isFull(r.err) {
+		if k := t.kept.aside[r.item.id]; k != nil && (isFull(r.err) || k.local.spare) {
 			out = append(out, k)
 			t.kept.remove(r.item.id)
 		}

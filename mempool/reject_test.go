@@ -87,14 +87,14 @@ func TestRejectionOfAQueuedOrIncludedTransactionHasNoLaterEffect(t *testing.T) {
 	})
 }
 
-func TestMalformedJournalEntryIsDroppedAndReported(t *testing.T) {
+func TestMalformedJournalEntryIsReported(t *testing.T) {
 	mem, malformed := store.NewMemory(), op{Account: "b", Bad: true}
 	put(t, mem, entryKey(0), malformed.raw())
 	put(t, mem, entryKey(1), nth(0).raw())
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
 		r.cfg.Store = mem.Reopen()
 		var refused []Event
-		r.cfg.DropMalformed, r.cfg.Limits.HistoryMax = true, 1
+		r.cfg.Limits.HistoryMax = 1
 		r.forge(ctx)
 		tip := r.tip(ctx)
 		r.cfg.Tracer = func(_ context.Context, e Event) {
@@ -110,7 +110,6 @@ func TestMalformedJournalEntryIsDroppedAndReported(t *testing.T) {
 			r.forge(ctx, op{Account: "c"})
 			r.expect(ctx, malformed, Unknown, nil)
 		})
-		require.False(t, holds(r.cfg.Store, malformed.raw()))
 		require.Len(t, refused, 1)
 		require.ErrorIs(t, refused[0].Err, errSignature)
 		require.Equal(t, Event{Stage: Refused, ID: malformed.id(), Local: true, Tip: tip, Err: refused[0].Err}, refused[0])

@@ -105,8 +105,9 @@ func (l *poolLife) judgeImage(ctx context.Context, nth int, earlier *treeBlock) 
 	} {
 		r := l.randomReach(reachNone, reachNone, reachPruned, reachAll)
 		cfg := l.config(trial.store.Reopen(), stm.NewVar(trial.head), r)
-		if l.oneIn(5) {
-			cfg.Ledger, cfg.DropMalformed, trial.accepted = minimumPrice{cfg.Ledger}, true, nil
+		strict := l.oneIn(5)
+		if strict {
+			cfg.Ledger, trial.accepted = minimumPrice{cfg.Ledger}, nil
 		}
 		where := fmt.Sprintf("after write %d, with %s and a reach of %d", nth, trial.name, r)
 		l.withOpenPool(ctx, cfg, func(ctx context.Context, _ *registry.Scope, pool *testPool) {
@@ -114,9 +115,9 @@ func (l *poolLife) judgeImage(ctx context.Context, nth int, earlier *treeBlock) 
 			if r != reachAll {
 				return
 			}
-			for _, o := range doubted { // it has read every block, but may have no room to remember a dropped entry's
+			for _, o := range doubted { // it has read every block, but may have no room to remember an unparsed entry's
 				_, ran := trial.head.ran[o.id()]
-				require.True(l.t, ran && cfg.DropMalformed, "%s: %v is in doubt", where, o)
+				require.True(l.t, ran && strict, "%s: %v is in doubt", where, o)
 			}
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/stm"
 )
 
 // Limits of what one move reads through Config.BlockAt.
@@ -40,7 +41,8 @@ func (t *syncer[S, X]) readSkipped(ctx context.Context, anchor chain.Tip) (block
 	cfg := &t.p.cfg
 	number, hash = anchor.BlockNo, anchor.Point.Hash
 	// An index has the answers already, and a start without journal entries has no questions.
-	needless := cfg.Index != nil || !t.placed && t.p.journal.usage.Load(ctx).count == 0
+	empty, _ := stm.Query(ctx, t.p.journal.isEmpty) // it never waits
+	needless := cfg.Index != nil || !t.placed && empty
 	if cfg.BlockAt == nil || needless {
 		return nil, number, hash
 	}

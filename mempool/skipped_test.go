@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -212,7 +214,7 @@ func TestMalformedEntryThatMayHaveRunIsNotRefused(t *testing.T) {
 				refused := r.traceRefusals()
 				r.run(ctx, func() { r.submit(ctx, nil, nth(0)) })
 				r.leap(ctx, 0, c.added, nth(0), op{Account: "b"})
-				r.cfg.Ledger, r.cfg.DropMalformed, r.cfg.Limits.HistoryMax = stricter{}, true, c.historyMax
+				r.cfg.Ledger, r.cfg.Limits.HistoryMax = stricter{}, c.historyMax
 				if c.blockAt {
 					r.cfg.BlockAt = r.blockAt
 				}
@@ -274,7 +276,13 @@ func (l teeming) Transactions(chain.Block) ([][]byte, error) { return l.txs, nil
 
 func TestStalledPoolSaysWhyAndGoesOn(t *testing.T) {
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
-		r.cfg.Ledger = undecodable{r.cfg.Ledger.(sequenced)}
+		r.cfg.Block = func(ctx context.Context, at chain.Point) (chain.Block, error) {
+			b, err := r.block(ctx, at)
+			if slices.Contains(opsOf(b), junkOp) {
+				return b, errNoBlock
+			}
+			return b, err
+		}
 		var stalls []Event
 		r.cfg.Tracer = func(_ context.Context, e Event) {
 			if e.Kind() == "stalled" {
@@ -286,18 +294,50 @@ func TestStalledPoolSaysWhyAndGoesOn(t *testing.T) {
 			r.forge(ctx, junkOp)
 			r.leap(ctx, 1, 1)
 			require.Empty(t, stalls, "a block that leaves the selection stalls nothing")
-			before := query(ctx, r.pool.Snapshot).Tip
+			before := query(ctx, r.pool.Lagging().Snapshot).Tip
 			r.forge(ctx, junkOp, nth(0))
 			r.forge(ctx)
 			require.Len(t, stalls, 1)
-			require.ErrorIs(t, stalls[0].Err, errUndecodable)
+			require.ErrorIs(t, stalls[0].Err, errNoBlock)
 			require.Equal(t, Move{From: before, To: before, Count: 1}, stalls[0].Move)
 			require.Contains(t, stalls[0].String(), fmt.Sprintf("stalled at %v: mempool: block", before))
 			r.forge(ctx)
 			r.forge(ctx)
-			require.Equal(t, r.now.Load(ctx).fragment.Tip(), query(ctx, r.pool.Snapshot).Tip)
+			require.Equal(t, r.now.Load(ctx).fragment.Tip(), query(ctx, r.pool.Lagging().Snapshot).Tip)
 			r.expectDoubt(ctx, nth(0))
 		})
+	})
+}
+
+// undecodableParts is the undecodable ledger that sees no change in any block.
+type undecodableParts struct{ undecodable }
+
+func (undecodableParts) Changed(chain.Block) []string { return nil }
+
+func TestUndecodableBlockCountsAsMissed(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.cfg.Ledger = undecodableParts{undecodable{r.cfg.Ledger.(sequenced)}}
+		var logged []Event
+		r.cfg.Tracer = func(_ context.Context, e Event) {
+			if e.Level() == slog.LevelError {
+				logged = append(logged, e)
+			}
+		}
+		r.run(ctx, func() {
+			r.submit(ctx, nil, nth(0), op{Account: "b"}, op{Account: "c"})
+			generation := query(ctx, r.pool.Lane("peer").Generation)
+			r.forge(ctx, junkOp, nth(0))
+			require.Equal(t, r.tip(ctx), query(ctx, r.pool.Lagging().Snapshot).Tip)
+			require.NotEqual(t, generation, query(ctx, r.pool.Lane("peer").Generation))
+			r.expectDoubt(ctx, nth(0))
+			r.forge(ctx)
+			require.Len(t, r.pending(ctx), 2)
+		})
+		require.Len(t, logged, 1)
+		require.Equal(t, "moved", logged[0].Kind())
+		require.ErrorIs(t, logged[0].Err, errUndecodable)
+		require.Contains(t, logged[0].String(), "cannot decode")
+		r.run(ctx, func() { r.expectDoubt(ctx, nth(0)) })
 	})
 }
 

@@ -96,7 +96,7 @@ type unableToParse struct{ bank }
 
 func (unableToParse) Parse([]byte) (op, error) { return op{}, ledger.ErrLocal }
 
-func TestDropMalformedDropsNothingForABadKeyOrALocalFailure(t *testing.T) {
+func TestOpenFailsAndDropsNothingForABadKeyOrALocalFailure(t *testing.T) {
 	for key, cause := range map[string]error{
 		prefix + "short":                 errKey,
 		progressMarkPrefix + "short":     errKey,
@@ -106,7 +106,7 @@ func TestDropMalformedDropsNothingForABadKeyOrALocalFailure(t *testing.T) {
 		disk := store.NewMemory()
 		put(t, disk, key, nth(0).raw())
 		cfg := newWorld(3).config(disk)
-		cfg.Ledger, cfg.DropMalformed = unableToParse{}, true
+		cfg.Ledger = unableToParse{}
 		err := failsToOpen(t, cfg)
 		require.ErrorIs(t, err, ErrCorrupt)
 		require.ErrorIs(t, err, cause)
@@ -133,7 +133,7 @@ func TestEveryEntryLeavesTheJournalExactlyOnce(t *testing.T) {
 				require.Zero(t, stats.Local)
 				require.Zero(t, stats.LocalBytes)
 			})
-			require.Empty(t, r.keys("mempool"))
+			require.Equal(t, r.keys("mempool-progress/ended"), r.keys("mempool"), "only receipts stay")
 		})
 	}
 }

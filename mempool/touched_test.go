@@ -134,7 +134,7 @@ func BenchmarkTouched(b *testing.B) {
 					if err := stm.Do(ctx, func(tx *stm.Tx) error { c.now.Set(tx, next); return nil }); err != nil {
 						return err
 					}
-					err = stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(pool.Snapshot(tx).Tip == next.fragment.Tip()); return nil })
+					err = stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(pool.Lagging().Snapshot(tx).Tip == next.fragment.Tip()); return nil })
 					b.StopTimer()
 					for i := range taken {
 						if err == nil {

@@ -252,7 +252,8 @@ func TestPricedHistories(t *testing.T) {
 				}
 				pendingOps(rt, ctx, w, p)
 				st := query(ctx, p.Stats)
-				require.True(rt, st.Count <= 8 && st.SizeBytes <= 600 && st.Local <= 5, "%+v", st)
+				spare := int(w.now.Load(ctx).fragment.Tip().BlockNo) // one entry for each block
+				require.True(rt, st.Count <= 8 && st.SizeBytes <= 600 && st.Local <= 5+spare, "%+v", st)
 				require.NoError(rt, stm.Do(ctx, func(tx *stm.Tx) error {
 					c, size := poolOf(p).content.Get(tx), share{}
 					for _, it := range c.order.All() {

@@ -123,7 +123,7 @@ func until(ctx context.Context, what string, cond func(tx *stm.Tx) bool) error {
 func (c *cluster) settle(ctx context.Context) error {
 	err := until(ctx, "all is settled", func(tx *stm.Tx) bool {
 		for _, n := range c.nodes {
-			waiting := n.Pool().Snapshot(tx)
+			waiting := n.Pool().Lagging().Snapshot(tx)
 			if n.Tip(tx) != c.nodes[0].Tip(tx) || waiting.Tip != n.Tip(tx) || waiting.Len > 0 {
 				return false
 			}

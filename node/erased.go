@@ -184,7 +184,7 @@ func (l *erasedLedger[S, X]) extensions() (e execution.Extensions) {
 func (l *erasedLedger[S, X]) openPool(ctx context.Context, s *registry.Scope, cfg *settings, on *chainsel.Chain[any], index mempool.Index) (*mempool.Pool[any, any], error) {
 	pool, err := mempool.Open(ctx, s, mempool.Config[S, X]{
 		Ledger: l.typed, Block: on.Block, Store: cfg.Store, K: cfg.K, Limits: cfg.Mempool, Tracer: cfg.Trace.Mempool, Final: !cfg.rollsBack(),
-		Index: index, DropMalformed: true,
+		Index: index,
 		Selection: func(tx *stm.Tx) (chain.Fragment, S) {
 			tx.Check(!cfg.replacing.Get(tx))
 			sel := on.Selection(tx)

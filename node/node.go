@@ -75,4 +75,4 @@ func (n *assembly) Epoch(tx *stm.Tx) ledger.Epoch { return n.view.Epoch(tx) }
 
 func (n *assembly) Chain() *chainsel.Chain[any] { return n.view.chain }
 
-func (n *assembly) Pool() *mempool.Pool[any, any] { return n.pool }
+func (n *assembly) Pool() *mempool.Pool[any, any] { return n.usersPool }

@@ -30,13 +30,21 @@ type TxStatus struct {
 
 // TxStatus returns the status of a transaction, also after a restart and in any retained block. It
 // may read the disk. If that fails, the stage is mempool.Unknown and Err is set.
+//
+// It never waits, so for a moment it can lack what the newest blocks have done: a transaction that they
+// hold can still be pending. One whose block was just rolled back is pending too. To combine a status
+// with [Node.Selection] in one transaction, ask [Node.Pool].
 func (n *Node[S, X]) TxStatus(tx *stm.Tx, id chain.Hash) TxStatus { return n.parts.TxStatus(tx, id) }
 
 func (n *assembly) TxStatus(tx *stm.Tx, id chain.Hash) TxStatus {
 	s := TxStatus{Status: n.pool.Status(tx, id)}
 	switch s.Stage {
 	case mempool.Included:
-		s.Final = s.At.BlockNo <= n.view.Finalized(tx).BlockNo && n.isSelected(tx, s.At)
+		selected, known := n.isSelected(tx, s.At)
+		if known && !selected { // the pool has no new verdict yet
+			return TxStatus{Status: mempool.Status{Stage: mempool.Pending}}
+		}
+		s.Final = selected && s.At.BlockNo <= n.view.Finalized(tx).BlockNo
 	case mempool.Refused, mempool.Unknown:
 		s.Retrying = n.pool.Journaled(tx, id)
 		if n.index != nil {
@@ -48,23 +56,23 @@ func (n *assembly) TxStatus(tx *stm.Tx, id chain.Hash) TxStatus {
 	return s
 }
 
-// isSelected reports whether a block that the pool names is certainly on the selected chain. The pool
-// may still stand on a branch that was rolled back.
-func (n *assembly) isSelected(tx *stm.Tx, at chain.Tip) bool {
+// isSelected reports whether a block that the pool names is on the selected chain, and whether that is
+// known. The pool may still stand on a branch that was rolled back.
+func (n *assembly) isSelected(tx *stm.Tx, at chain.Tip) (selected, known bool) {
 	if !n.cfg.rollsBack() {
-		return true
+		return true, true
 	}
 	f := n.view.fragment(tx)
 	if at.BlockNo >= f.Anchor().BlockNo {
 		_, ok := f.Index(at.Point)
-		return ok
+		return ok, true
 	}
 	h, err := disk.Chain{Store: n.cfg.Store}.Header(at.BlockNo)
 	if err != nil { // pruned
 		_, ok := f.Index(n.pool.Snapshot(tx).Tip.Point)
-		return ok
+		return ok, ok
 	}
-	return h.Tip() == at
+	return h.Tip() == at, true
 }
 
 // openPool starts the transaction index, and then the mempool, which waits for it.
@@ -83,8 +91,11 @@ func (n *assembly) openPool(ctx context.Context, s *registry.Scope) (err error) 
 		}
 		index = n.index
 	}
-	n.pool, err = n.cfg.openPool(ctx, s, n.cfg, n.view.chain, index)
-	return err
+	if n.usersPool, err = n.cfg.openPool(ctx, s, n.cfg, n.view.chain, index); err != nil {
+		return err
+	}
+	n.pool = n.usersPool.Lagging()
+	return nil
 }
 
 // emptyIndex stands in for the index under Config.NoIndex. Without one the pool would answer

@@ -53,7 +53,7 @@ func TestPoolIsWired(t *testing.T) {
 		for want := range []int{0, 4, 8, 10} { // on the chain after so many blocks
 			tip, err := stm.Query(ctx, func(tx *stm.Tx) chain.Tip {
 				tip := n.Tip(tx)
-				tx.Check(int(tip.BlockNo) >= want && n.Pool().Snapshot(tx).Tip == tip)
+				tx.Check(int(tip.BlockNo) >= want && n.Pool().Lagging().Snapshot(tx).Tip == tip)
 				return tip
 			})
 			if err != nil {
@@ -69,7 +69,7 @@ func TestPoolIsWired(t *testing.T) {
 		}
 		return until(ctx, "the journal is empty", func(tx *stm.Tx) bool {
 			local := n.Pool().Stats(tx).Local
-			if height := n.Pool().Snapshot(tx).Tip.BlockNo; height < 1+k && local < count {
+			if height := n.Pool().Lagging().Snapshot(tx).Tip.BlockNo; height < 1+k && local < count {
 				panic(fmt.Sprintf("%d in the journal at block %d", local, height))
 			}
 			return local == 0

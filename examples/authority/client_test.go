@@ -69,7 +69,7 @@ func TestClientPaysOnceAfterACatchUp(t *testing.T) {
 			receiveBlock(ctx, t, n, must(Sign(genesis, other, Payment{From: other.Public(), To: shop, Amount: 1, Nonce: nonce})))
 		}
 		_, err := n.Pool.Submit(ctx, raw)
-		assert.ErrorIs(t, err, mempool.ErrRefused, "the pool has forgotten the payment")
+		assert.ErrorIs(t, err, mempool.ErrUnsure, "the pool has forgotten the payment")
 		assert.True(t, must(pay(ctx, n, p, raw)))
 
 		overdrawn := Payment{From: client.Public(), To: shop, Amount: 71, Nonce: 1}

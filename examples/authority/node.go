@@ -56,7 +56,7 @@ func startWith(ctx context.Context, s *registry.Scope, st store.Store, genesis c
 		return nil, err
 	}
 	pool, err := mempool.Open(ctx, s, mempool.Config[State, Payment]{
-		Ledger: payments, Store: st, Selection: c.Selected, Block: c.Block, BlockAt: c.BlockAt, K: k, DropMalformed: true,
+		Ledger: payments, Store: st, Selection: c.Selected, Block: c.Block, BlockAt: c.BlockAt, K: k,
 	})
 	if err != nil {
 		return nil, err

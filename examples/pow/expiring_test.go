@@ -65,8 +65,8 @@ func TestExpiredWordsCostNoWork(t *testing.T) {
 	})
 }
 
-func TestExpiredWordsNeitherCauseNorDelayEmptyBlocks(t *testing.T) {
-	for localMax, height := range map[int]chain.BlockNo{1: 8, 2: 0} { // one word fills the first journal
+func TestExpiredWordsCauseNoEmptyBlocks(t *testing.T) {
+	for _, localMax := range []int{1, 2} { // one word fills the first journal
 		simulate(t, func(ctx context.Context, s *registry.Scope) {
 			n := openSmall(ctx, s, mempool.Limits{LocalMax: localMax})
 			must(n.pool.Submit(ctx, []byte("own@0")))
@@ -75,7 +75,11 @@ func TestExpiredWordsNeitherCauseNorDelayEmptyBlocks(t *testing.T) {
 				assert.NoError(t, n.pool.Offer(ctx, fmt.Append(nil, i, "@0")))
 				assert.NoError(t, env.Sleep(ctx, time.Second/2))
 			}
-			assert.Equal(t, height, must(stm.Query(ctx, n.chain.Tip)).BlockNo)
+			assert.NoError(t, env.Sleep(ctx, time.Minute))
+			assert.Zero(t, must(stm.Query(ctx, n.chain.Tip)).BlockNo)
+			must(n.pool.Submit(ctx, []byte("next")))
+			assert.NoError(t, env.Sleep(ctx, time.Minute))
+			assert.Equal(t, mempool.Included, stageOf(ctx, n, "next"))
 		})
 	}
 }

@@ -26,12 +26,10 @@ func (n *node) mine(ctx context.Context) error {
 	for env.Sleep(ctx, time.Second) == nil {
 		var at chainsel.Selection[[]string]
 		var pending mempool.Snapshot[[]string, string]
-		var full bool
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
 			at = n.chain.Selection(tx)
 			pending = n.pool.Snapshot(tx)
-			full = n.journalFull(tx)
-			tx.Check(pending.Len > 0 || full)
+			tx.Check(pending.Len > 0)
 			tx.Check(!n.blocks.HoldsBack(tx))
 			return nil
 		})
@@ -42,7 +40,7 @@ func (n *node) mine(ctx context.Context) error {
 		if err := n.reject(ctx, refused...); err != nil {
 			return cmp.Or(ctx.Err(), err) // a pool or chain that stops with us may notice first
 		}
-		if len(fit) == 0 && !full { // see journalFull
+		if len(fit) == 0 {
 			continue
 		}
 		fit = fit[:min(len(fit), wordsMax)]
@@ -56,13 +54,6 @@ func (n *node) mine(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
-}
-
-// journalFull reports whether Submit may refuse the next word. Only further blocks empty the journal, even
-// if they have no words. Mining those any earlier could take a node that is cut off K blocks into a fork.
-func (n *node) journalFull(tx *stm.Tx) bool {
-	stats, limits := n.pool.Stats(tx), n.pool.Limits()
-	return stats.Local >= limits.LocalMax || stats.LocalBytes+limits.TxBytesMax > limits.BytesMax
 }
 
 // screen sorts out the words that Apply refuses although Check has accepted them. That takes no work.
@@ -161,7 +152,7 @@ func (n *node) add(ctx context.Context, b chain.Block, fit []mempool.Entry[strin
 	switch {
 	case err != nil:
 		return 0, err
-	case result.Verdict != chainsel.Invalid || len(fit) == 0: // an empty block has no word to blame
+	case result.Verdict != chainsel.Invalid:
 		return min(2*wordsMax, wordBytesMax), nil
 	case len(fit) == 1: // the limit stays low, since Apply may refuse the next word too
 		return 1, n.reject(ctx, mempool.Rejection{ID: fit[0].ID, Err: result.Err})

@@ -65,7 +65,7 @@ func TestPoolRefusesWhatExpiresBeforeTheNextSlot(t *testing.T) {
 		n.Reach(3, 0)
 		pool := n.Node(0).Pool()
 		tip := nodetest.Query(n, func(tx *stm.Tx) chain.Slot {
-			tip := pool.Snapshot(tx).Tip
+			tip := pool.Lagging().Snapshot(tx).Tip
 			tx.Check(tip.BlockNo >= 3)
 			return tip.Point.Slot
 		})

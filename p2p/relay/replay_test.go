@@ -100,7 +100,7 @@ func TestRefusedTransactionDoesNotReturnAfterItsBlock(t *testing.T) {
 				for _, blocks := range c.jumps {
 					tip := jump(ctx, behind, strings.Split(blocks, ","))
 					assert.NoError(t, env.Sleep(ctx, time.Millisecond))
-					assert.Equal(t, tip, must(stm.Query(ctx, pool.Snapshot)).Tip, c.name)
+					assert.Equal(t, tip, must(stm.Query(ctx, pool.Lagging().Snapshot)).Tip, c.name)
 				}
 				assert.NoError(t, env.Sleep(ctx, 2*time.Second))
 				pending = must(stm.Query(ctx, pool.Snapshot)).Len

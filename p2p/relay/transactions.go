@@ -16,6 +16,7 @@ import (
 // Transactions returns the session that exchanges pending transactions. Each peer fills only its own
 // lane of the pool.
 func Transactions[S, X any](pool *mempool.Pool[S, X]) mesh.Session {
+	pool = pool.Lagging() // offers are checked at the pool's own tip
 	return transactionSession(
 		pool.Limits(),
 		func(tx *stm.Tx) chain.Tip { return pool.Snapshot(tx).Tip },

@@ -39,7 +39,7 @@ func Refusal(ctx context.Context, l *peers.Ledger) func(p2p.PeerID) bool {
 
 // Account is what an address has on the selected chain, and its next nonce after what is pending at this node.
 func Account(tx *stm.Tx, n *Node, a coin.Address) coin.Account {
-	selected, pending := n.Selection(tx).State.Account(a), n.Pool().Snapshot(tx).State.Account(a)
+	selected, pending := n.Selection(tx).State.Account(a), n.Pool().Lagging().Snapshot(tx).State.Account(a)
 	selected.Next = max(selected.Next, pending.Next) // the pool may be a moment behind the selection
 	return selected
 }

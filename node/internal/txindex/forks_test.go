@@ -1,6 +1,7 @@
 package txindex_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -20,7 +21,7 @@ func (n *network) rejoin() {
 	n.Reach(n.Height(0)+3, 1)
 	n.Heal()
 	n.Await(0, "the rollback", func(tx *stm.Tx, at *node.Node[string, string]) bool {
-		return at.Rollbacks(tx) > before && at.Pool().Snapshot(tx).Tip == at.Tip(tx)
+		return at.Rollbacks(tx) > before && at.Pool().Lagging().Snapshot(tx).Tip == at.Tip(tx)
 	})
 }
 
@@ -81,5 +82,36 @@ func TestNodeWithoutAnIndexSaysHowFarItHasSearched(t *testing.T) {
 		status := n.status(0, line)
 		require.Equal(n, mempool.Refused, status.Stage)
 		require.Greater(n, status.SearchedFrom, chain.BlockNo(n.cfg.K))
+	})
+}
+
+// A slow tracer keeps the pool on the abandoned branch.
+func TestQueriesAgreeAtTheMomentOfARollback(t *testing.T) {
+	simulate(t, "leaderschedule", 4, func(n *network) {
+		n.cfg.K, n.cfg.RetryMax = 32, time.Second
+		slow := stm.NewVar(false)
+		n.cfg.Trace.Mempool = func(ctx context.Context, e mempool.Event) {
+			_ = stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(!slow.Get(tx) || e.Stage != mempool.Unknown); return nil })
+		}
+		n.boot(0)
+		n.cfg.Trace.Mempool = nil
+		n.boot(1, 2, 3)
+		n.Reach(2, n.All()...)
+		n.Part(0)
+		n.Include(0, []byte("line"))
+		slow.Store(n.Ctx, true)
+		n.Reach(n.Height(0)+1, 0)
+		at, id := n.Node(0), chain.HashOf([]byte("line"))
+		n.Reach(n.Height(0)+3, 1)
+		n.Heal()
+		n.Await(0, "the rollback", func(tx *stm.Tx, at *node.Node[string, string]) bool { return at.Selection(tx).State == "" })
+		n.Must(stm.Do(n.Ctx, func(tx *stm.Tx) error {
+			require.Equal(n, mempool.Included, at.Pool().Lagging().Status(tx, id).Stage)
+			require.Equal(n, node.TxStatus{Status: mempool.Status{Stage: mempool.Pending}}, at.TxStatus(tx, id))
+			require.Equal(n, mempool.Pending, at.Pool().Status(tx, id).Stage)
+			require.Equal(n, at.Tip(tx), at.Pool().Snapshot(tx).Tip)
+			require.Equal(n, "<line>", at.Pool().Snapshot(tx).State)
+			return nil
+		}))
 	})
 }
