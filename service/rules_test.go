@@ -19,9 +19,13 @@ func TestRuleVersions(t *testing.T) {
 		w.config.Rules.Ceiling = new(uint32)
 		members := w.cluster()
 		for version := range uint32(3) {
+			var rules host.VersionConfig // the last switch needs no setting
+			if version < 2 {
+				rules.Ceiling = &version
+			}
 			for _, m := range members {
 				m.crash()
-				m.config.Rules = host.VersionConfig{Ready: version}
+				m.config.Rules = rules
 				w.NoError(m.start())
 				w.add(m.Client, 1)
 			}

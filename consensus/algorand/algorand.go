@@ -157,7 +157,7 @@ func newProtocol(params Params) *protocol {
 func (p *protocol) family() host.Family[*state] {
 	return host.Family[*state]{
 		Name:           "algorand",
-		Traits:         host.Traits{Byzantine: true, Rotates: true, AbandonsRounds: true, Keyed: true, Weighted: true, Version: 2, StrictFrom: 2, Quorum: p.params.quorum, SparseVotes: p.params.drawsVoters},
+		Traits:         host.Traits{Byzantine: true, Rotates: true, AbandonsRounds: true, Keyed: true, Weighted: true, Version: 2, StrictFrom: 2, ReadyFor: 2, Quorum: p.params.quorum, SparseVotes: p.params.drawsVoters},
 		Facts:          []host.Kind{p.proposal, p.vote},
 		Table:          p.table,
 		VerifyDecision: p.verifyDecision,

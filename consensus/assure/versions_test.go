@@ -3,6 +3,7 @@ package assure
 import (
 	"cmp"
 	"context"
+	"reflect"
 	"testing"
 	"time"
 
@@ -25,6 +26,15 @@ type rollout struct {
 	network  *Network
 	versions [5]host.VersionConfig
 	voteFrom uint64
+	unasked  bool // the protocol keeps its Traits.ReadyFor
+}
+
+// onRequest returns a protocol whose versions are all new in this release, so that operators must ask for them.
+func onRequest(p host.Protocol) host.Protocol {
+	family := reflect.New(reflect.TypeOf(p)).Elem()
+	family.Set(reflect.ValueOf(p))
+	family.FieldByName("Traits").FieldByName("ReadyFor").SetUint(0)
+	return family.Interface().(host.Protocol)
 }
 
 func oldNetwork(t *testing.T) *rollout {
@@ -57,6 +67,9 @@ func (r *rollout) runIdle(test func(context.Context)) error {
 		c.VoteFrom = r.voteFrom
 		c.Versions, c.Work, c.Empty = r.versions[node], func(*stm.Tx) bool { return false }, -1
 	}}
+	if !r.unasked {
+		c.Protocol = onRequest(c.Protocol)
+	}
 	return sim.Run(1, func(ctx context.Context) error {
 		return c.Run(ctx, func(ctx context.Context, n *Network) error {
 			r.network = n
@@ -103,7 +116,21 @@ func TestFoundersReportAMemberWithOlderRules(t *testing.T) {
 	}))
 }
 
-func TestOldNetworkSwitchesOnlyWhenAQuorumAsks(t *testing.T) {
+func TestOldNetworkSwitchesAtTheThirdOfFourRestarts(t *testing.T) {
+	r := oldNetwork(t)
+	r.unasked = true
+	r.NoError(r.runIdle(func(ctx context.Context) {
+		r.restart(ctx, host.VersionConfig{}, 0, 1, 4)
+		r.Equal(&host.VersionStatus{Ready: 2, Supported: 2, Unsupported: []int{2, 3}, Silent: []int{2, 3}, Unready: []int{2, 3}}, r.rules(ctx, 4))
+		r.restart(ctx, host.VersionConfig{}, 2)
+		for _, node := range []int{0, 1, 2, 4} {
+			r.EqualValues(2, r.rules(ctx, node).Running)
+		}
+		r.Zero(r.rules(ctx, 3).Running, "its ceiling holds")
+	}))
+}
+
+func TestVersionBeyondReadyForWaitsUntilAQuorumAsks(t *testing.T) {
 	r := oldNetwork(t)
 	r.NoError(r.runIdle(func(ctx context.Context) {
 		r.restart(ctx, host.VersionConfig{}, 0, 1, 2, 4)
@@ -153,7 +180,7 @@ func TestRunningNetworkSwitches(t *testing.T) {
 				return w.run(ctx, Suite{Protocol: p, Configure: r.configure}, func(ctx context.Context, n *Network) error {
 					r.network = n
 					for _, node := range env.Rand(ctx).Perm(4) {
-						r.versions[node] = host.VersionConfig{Ready: traits.Version}
+						r.versions[node] = host.VersionConfig{}
 						r.NoError(env.Sleep(ctx, timeout/10+time.Duration(env.Rand(ctx).Int64N(int64(2*timeout)))))
 						r.NoError(n.Stop(ctx, node))
 						r.NoError(n.Start(ctx, node))
@@ -206,6 +233,7 @@ func TestLeaderCannotPostponeStrictEpochs(t *testing.T) {
 func TestOneLeaderCannotBeginStrictEpochs(t *testing.T) {
 	p := tendermint.Protocol()
 	p.Table = observingEpochs(p.Table, func(e host.Epoch) { require.False(t, e.Strict) })
+	p.Traits.ReadyFor = 0
 	w := &stakeWorld{online: []consensus.Weight{1000, 1000, 1000, 1000}}
 	configure := func(node int, c *host.Config) {
 		c.VoteFrom = 1 // so that it founds no network
@@ -245,7 +273,7 @@ func TestSwitchDuringFaults(t *testing.T) {
 		_, traits := p.Describe()
 		for seed := range long.Seeds(1, 1000) {
 			asks := map[int]bool{0: true, 1: true}
-			runs := Suite{Protocol: p, PollBytes: snowman.Spec().PollBytes, Configure: func(node int, c *host.Config) {
+			runs := Suite{Protocol: onRequest(p), PollBytes: snowman.Spec().PollBytes, Configure: func(node int, c *host.Config) {
 				c.VoteFrom = max(c.VoteFrom, 1)
 				if asks[node] { // with VoteFrom, it does not found a network
 					c.Versions.Ready = traits.Version
@@ -278,7 +306,7 @@ func TestCatchingUpDoesNotSwitchByOldWeights(t *testing.T) {
 	weighing := func(first consensus.Weight) []consensus.Member {
 		return []consensus.Member{{ID: ID(0), Weight: first}, {ID: ID(1), Weight: first}, {ID: ID(2), Weight: 1}, {ID: ID(3), Weight: 1}}
 	}
-	c := Cluster{Protocol: smartbft.Protocol(), Members: 4, Spares: 1, Latency: timeout / 10, Configure: func(node int, c *host.Config) {
+	c := Cluster{Protocol: onRequest(smartbft.Protocol()), Members: 4, Spares: 1, Latency: timeout / 10, Configure: func(node int, c *host.Config) {
 		c.Versions, c.VoteFrom, c.Members, c.App = r.versions[node], 1, weighing(10), reweighing{c.App, 10, weighing(1)}
 	}}
 	r.NoError(sim.Run(1, func(ctx context.Context) error {

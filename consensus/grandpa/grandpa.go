@@ -25,7 +25,7 @@ func newProtocol(standalone bool) *protocol { return &protocol{newMessages(), st
 func (p *protocol) family() host.Family[*state] {
 	return host.Family[*state]{
 		Name:           "grandpa",
-		Traits:         host.Traits{Byzantine: true, Rotates: true, Forks: true, Gadget: !p.standalone, Version: 2, StrictFrom: 2},
+		Traits:         host.Traits{Byzantine: true, Rotates: true, Forks: true, Gadget: !p.standalone, Version: 2, StrictFrom: 2, ReadyFor: 2},
 		Facts:          []host.Kind{p.prevote, p.precommit, p.hint, p.suggestion},
 		Table:          p.table,
 		VerifyDecision: p.verifyDecision,

@@ -10,16 +10,15 @@ import (
 // VersionConfig says when a replica switches to a newer version of the rules: see Epoch.Version.
 //
 // Members tell each other, in a session of their own, which version they support and for which they are
-// ready. A replica switches once a quorum is ready, and never goes back. The first members of a new
-// network are ready for the newest version, or the last before Traits.OptInFrom. Otherwise only Ready
-// makes a member so.
+// ready. A replica switches once a quorum is ready, and never goes back. With the zero value, every
+// replica is ready for Traits.ReadyFor, and the first members of a new network for the newest version.
 type VersionConfig struct {
-	// Ready is the version to which the operator wants to switch. It is stored. Set it only once all
-	// members, full nodes and light clients run a program that supports the version.
+	// Ready asks for a version beyond Traits.ReadyFor. It is stored. Set it only once all members, full
+	// nodes and light clients run a program that supports the version.
 	Ready uint32 `json:"ready,omitempty"`
 
-	// Ceiling, if set, is the newest version that the replica supports. Set it on the first members of a
-	// new network that older programs are to take part in.
+	// Ceiling, if set, is the newest version that the replica supports. Set it on all members or
+	// on none, since a quorum without it switches, and leaves the others behind.
 	Ceiling *uint32 `json:"ceiling,omitempty"`
 
 	// Floor makes the replica run a version without waiting for a quorum. It is for transports that do not
@@ -80,7 +79,7 @@ func (s *VersionStatus) Advice() string {
 	case s.Running >= s.Supported:
 	case len(s.Unsupported) > len(s.Silent):
 		return fmt.Sprintf("rule version %d is not yet supported by %d of the members", s.Supported, len(s.Unsupported)-len(s.Silent))
-	case len(s.Silent) > 0 && s.Running == 0 && s.Ready > 0: // the founders of a network wait for each other
+	case len(s.Silent) > 0 && s.Running == 0 && s.Ready > 0: // the members wait for each other, as at a network's first start
 	case len(s.Silent) > 0:
 		return fmt.Sprintf("%d of the members have not stated whether they support rule version %d: they are down, or have only version 0",
 			len(s.Silent), s.Supported)

@@ -54,9 +54,9 @@ func (k *versionKeeper) load(ctx context.Context, tips storedTips) error {
 	if stored.Running > v.Supported {
 		return fmt.Errorf("%w: the store has switched to version %d of the rules, and this program and its Versions.Ceiling allow %d", ErrConfig, stored.Running, v.Supported)
 	}
-	v.Ready = min(max(stored.Ready, c.Ready, v.Running), v.Supported)
+	v.Ready = min(max(stored.Ready, c.Ready, v.Running, k.traits.ReadyFor), v.Supported)
 	if k.founds(tips) {
-		v.Ready = max(v.Ready, min(v.Supported, k.traits.foundingVersion()))
+		v.Ready = v.Supported
 	}
 	if members := tips.last.Members(); members != nil { // it may be a quorum by itself
 		if v, err = stm.Query(ctx, func(tx *stm.Tx) transport.Versions { return k.next(tx, v, members) }); err != nil {
@@ -69,16 +69,9 @@ func (k *versionKeeper) load(ctx context.Context, tips storedTips) error {
 	return k.save(ctx, v, nil)
 }
 
-// foundingVersion returns the version for which the first members of a new network are ready unasked.
-func (t Traits) foundingVersion() uint32 {
-	if t.OptInFrom > 0 {
-		return t.OptInFrom - 1
-	}
-	return t.Version
-}
-
 // founds reports whether this is the first start of one of the first members. Members that join later
-// or have lost their store follow the others, so replacing machines does not switch an old network.
+// or have lost their store are no founders, or replacing machines could switch an old network to a
+// version that the previous release lacks.
 func (k *versionKeeper) founds(tips storedTips) bool {
 	c := k.config
 	used := tips.firstStored || tips.last.Height > 0 || k.space.Has(records.Abstention) || k.space.Has(records.Journal)

@@ -67,7 +67,7 @@ func newProtocol(scheme *threshold.Scheme) *protocol {
 func (p *protocol) family() host.Family[*state] {
 	return host.Family[*state]{
 		Name:           "icc",
-		Traits:         host.Traits{Byzantine: true, Rotates: true, AbandonsRounds: true, Speculates: true, Keyed: true, Weighted: true, Version: 2, StrictFrom: 2},
+		Traits:         host.Traits{Byzantine: true, Rotates: true, AbandonsRounds: true, Speculates: true, Keyed: true, Weighted: true, Version: 2, StrictFrom: 2, ReadyFor: 2},
 		Facts:          []host.Kind{p.proposal, p.notarization, p.finalization, p.beaconShare, p.transcript, p.dealing, p.complaint},
 		Table:          p.table,
 		VerifyDecision: p.verifyDecision,

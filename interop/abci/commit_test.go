@@ -99,14 +99,16 @@ func TestOnlyValidatorsThatKeepUpAreAwaited(t *testing.T) {
 }
 
 // Validator 3 is down. The application learns that from the switch on, and replays across it.
-func TestOldChainSwitchesOnRequest(t *testing.T) {
+func TestOldChainSwitchesByItself(t *testing.T) {
 	onBothShapes(t, func(t *testing.T, p host.Protocol) {
 		c, log := newCluster(t, p, 4), new(signersLog)
 		c.base.Versions.Ceiling = new(uint32(0))
 		nodes := []*testNode{c.start(0, &journal{}), c.start(1, &journal{}), c.start(2, &journal{})}
 		nodes[0].reach(2)
 		for ready, want := range [][]int{{0, 1, 2, 3}, {0, 1, 2}} {
-			c.base.Versions = host.VersionConfig{Ready: uint32(ready)}
+			if ready > 0 {
+				c.base.Versions = host.VersionConfig{}
+			}
 			for i, n := range nodes {
 				n.stop()
 				nodes[i] = c.startOn(i, serveApp(t, &journal{onFinalize: log.record}), n.config.Store)

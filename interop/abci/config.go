@@ -79,7 +79,8 @@ type Config struct {
 	Era uint64
 
 	// Versions says when an existing network switches to newer consensus rules, and with them to blocks
-	// that carry the signers and the app hash of the block before.
+	// that carry the signers and the app hash of the block before. It needs setting only under a protocol
+	// without Traits.ReadyFor, such as Raft.
 	Versions host.VersionConfig
 
 	// PublicUploadBytesPerSecond, if positive, caps what the node sends to all peers together that are
@@ -231,15 +232,16 @@ func (c *Config) stallTime() time.Duration {
 }
 
 // hostVersions returns Config.Versions without a request that only the blocks can follow. It refuses
-// what Config.Requires names and an existing chain lacks.
+// what Config.Requires names, an existing chain lacks, and this node is not ready to switch to.
 func (c *Config) hostVersions(tip blocks.State) (host.VersionConfig, error) {
 	versions := c.Versions
 	_, traits := c.Protocol.Describe()
 	required := func(name string) bool { return len(tip.Last) > 0 && slices.Contains(c.Requires, name) }
-	if tip.Version == 0 && versions.Ready == 0 && required("commit_votes") {
+	ready := max(versions.Ready, versions.Limit(min(traits.ReadyFor, traits.Version)))
+	if tip.Version == 0 && ready == 0 && required("commit_votes") {
 		return versions, fmt.Errorf("%w: commit_votes, until the chain switches to rule version 1", ErrUnsupported)
 	}
-	if tip.Version < 2 && versions.Ready < headerRules(traits) && required("commit") {
+	if tip.Version < 2 && ready < headerRules(traits) && required("commit") {
 		return versions, fmt.Errorf("%w: commit, until the chain switches to rule version %d", ErrUnsupported, headerRules(traits))
 	}
 	if versions.Ready <= headerRules(traits) {

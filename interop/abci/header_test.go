@@ -95,26 +95,33 @@ func TestChainSwitchesToSignedHeaders(t *testing.T) {
 	unversioned := tendermint.Protocol()
 	unversioned.Traits.Version = 0
 	unversioned.Traits.StrictFrom = 0
-	for _, p := range []host.Protocol{tendermint.Protocol(), unversioned} {
-		c := newCluster(t, p, 1)
+	unversioned.Traits.ReadyFor = 0
+	for _, x := range []struct {
+		protocol      host.Protocol
+		stay, proceed host.VersionConfig
+	}{
+		{protocol: tendermint.Protocol(), stay: host.VersionConfig{Ceiling: new(uint32(1))}},
+		{protocol: unversioned, proceed: host.VersionConfig{Ready: 2}},
+	} {
+		c := newCluster(t, x.protocol, 1)
 		c.editGenesis(`"block":`, `"abci":{"vote_extensions_enable_height":"2"},"block":`)
 		c.base.Versions.Ceiling = new(uint32(1))
 		n := c.start(0, &journal{})
 		n.reach(2)
-		restart := func(ready uint32, requires ...string) {
+		restart := func(versions host.VersionConfig, requires ...string) {
 			n.stop()
-			c.base.Versions = host.VersionConfig{Ready: ready}
+			c.base.Versions = versions
 			c.base.Requires = requires
 			n = c.startOn(0, serveApp(t, &journal{}), n.config.Store)
 		}
-		restart(0, "commit")
+		restart(x.stay, "commit")
 		require.ErrorContains(t, n.failure(), "commit, until the chain switches to rule version 2")
-		restart(0)
+		restart(x.stay)
 		old := n.include("before")
 		require.ErrorIs(t, errorOf(n.provider().LightBlock(t.Context(), old)), provider.ErrLightBlockNotFound)
-		restart(2, "commit")
+		restart(x.proceed, "commit")
 		first := n.include("after")
-		restart(0) // it replays across the switch, and stays there
+		restart(host.VersionConfig{}) // it replays across the switch, and stays there
 		n.follow(first, first+3)
 		n.stop()
 		a := n.newAdapter(t.Context())

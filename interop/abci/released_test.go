@@ -31,10 +31,14 @@ func TestReleasedStoreReplaysAndSwitches(t *testing.T) {
 		}
 		require.NoError(t, w.Flush(t.Context(), store.Durable))
 		c.base.Genesis, c.base.Requires = released.Genesis, []string{"commit_votes"}
+		c.base.Versions.Ceiling = new(uint32)
 		require.ErrorIs(t, c.startOn(0, serveApp(t, &journal{}), st).failure(), ErrUnsupported)
 
-		for ready, want := range [][]int{{0, 1}, {0}} {
-			c.base.Requires, c.base.Versions.Ready = nil, uint32(ready)
+		c.base.Requires = nil
+		for step, want := range [][]int{{0, 1}, {0}} {
+			if step > 0 {
+				c.base.Requires, c.base.Versions.Ceiling = []string{"commit_votes"}, nil
+			}
 			log := new(signersLog)
 			n := c.startOn(0, serveApp(t, &journal{onFinalize: log.record}), st)
 			n.reach(5)

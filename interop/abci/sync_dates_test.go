@@ -97,7 +97,7 @@ func TestOffenceBeforeVersion2HasNoDate(t *testing.T) {
 	n := c.start(0, &journal{})
 	n.reach(2)
 	n.stop()
-	c.base.Versions = host.VersionConfig{Ready: 2}
+	c.base.Versions = host.VersionConfig{}
 	n = c.startOn(0, n.config.App, n.config.Store)
 	first := n.stateAt(1)
 	for first.Version < 2 {

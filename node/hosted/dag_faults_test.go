@@ -79,9 +79,11 @@ func (a *orderCounter) Apply(ctx context.Context, d consensus.Decided) (consensu
 }
 
 // A Byzantine validator begins rounds without a pause, and proposes more than the blocks can hold.
+// Under version 3 of the rules a batch can then expire: see TestWeightedDAGLosesNoTransaction.
 func TestDAGDropsNothingThatItHasOrdered(t *testing.T) {
 	long.SkipUnlessWide(t)
 	forDAGs(t, paddedPlan{}, func(t *testing.T, c *paddedCluster) {
+		c.engine.Versions.Ceiling = new(uint32(2))
 		ordered := new(orderCounter)
 		c.reconfigure(0, func(h *host.Config) { ordered.batchingApp, h.App = h.App.(batchingApp), ordered })
 		c.reconfigure(3, func(h *host.Config) { h.App, h.Work = junkProposer{h.App.(batchingApp)}, nil })

@@ -73,8 +73,8 @@ func (c *paddedCluster) storedBytes(i int) (sum int) {
 	return sum
 }
 
-// Three keys with a billionth of the stake each stuff their batches. The network begins with the rules of
-// v0.4.0, which member 1 is limited to, and switches when its operators ask.
+// Three keys with a billionth of the stake each stuff their batches. The network begins with version 2 of
+// the rules, and switches during a rolling restart.
 func TestLightSeatsTakeNoDAGBlocksAfterTheSwitch(t *testing.T) {
 	long.SkipUnlessWide(t)
 	const heavy = 250_000_000
@@ -83,7 +83,7 @@ func TestLightSeatsTakeNoDAGBlocksAfterTheSwitch(t *testing.T) {
 			tip, _ := stm.Query(ctx, c.Node(4).Selection) // fails only when the node ends
 			return tip.State.Nonces[0]
 		}
-		c.reconfigure(1, func(h *host.Config) { h.Versions.Ceiling = new(max(h.Versions.Ready, 2)) })
+		c.engine.Versions.Ceiling = new(uint32(2))
 		c.Start(0, 1, 2, 3)
 		for i := 4; i < 7; i++ {
 			c.reconfigure(i, func(h *host.Config) { h.App = stuffer{h.App.(batchingApp), nonce} })
@@ -91,11 +91,10 @@ func TestLightSeatsTakeNoDAGBlocksAfterTheSwitch(t *testing.T) {
 		}
 		c.Agree(3, c.All()...)
 		c.EqualValues(2, c.Status(0).Rules.Running)
-		c.Equal("rule version 3 is not yet supported by 1 of the members", c.Status(0).Rules.Advice())
 		c.Positive(c.state(0).Nonces[0])
 
-		c.engine.Versions.Ready = 3
-		for i := range 4 {
+		c.engine.Versions.Ceiling = nil
+		for _, i := range []int{4, 5, 6, 0, 1, 2, 3} {
 			c.Crash(i)
 			c.Start(i)
 			c.Reach(c.Height((i+1)%4)+1, i)
@@ -114,12 +113,19 @@ func TestLightSeatsTakeNoDAGBlocksAfterTheSwitch(t *testing.T) {
 	})
 }
 
+func TestNewDAGSharesBlocksByWeight(t *testing.T) {
+	forDAGs(t, paddedPlan{}, func(t *testing.T, c *paddedCluster) {
+		c.Start(c.All()...)
+		c.Reach(1, c.All()...)
+		c.EqualValues(3, c.Status(0).Rules.Running)
+	})
+}
+
 // Correct light members own no senders, and take no room from the others.
 func TestWeightedDAGFillsItsBlocks(t *testing.T) {
 	long.SkipUnlessWide(t)
 	plan := paddedPlan{weights: []uint64{400e6, 300e6, 200e6, 90e6, 10e6, 1, 1}, blockBytes: host.SlotBytesMax}
 	forDAGs(t, plan, func(t *testing.T, c *paddedCluster) {
-		c.engine.Versions.Ready = 3
 		c.Start(c.All()...)
 		c.Reach(2, c.All()...)
 		c.Less(c.latencies(8)[7], 1500*time.Millisecond)
@@ -134,7 +140,6 @@ func TestWeightedDAGFillsItsBlocks(t *testing.T) {
 func TestWeightedDAGLosesNoTransaction(t *testing.T) {
 	long.SkipUnlessWide(t)
 	forDAGs(t, paddedPlan{}, func(t *testing.T, c *paddedCluster) {
-		c.engine.Versions.Ready = 3
 		c.reconfigure(3, func(h *host.Config) { h.App, h.Work = junkProposer{h.App.(batchingApp)}, nil })
 		c.Start(c.All()...)
 		c.Reach(1, c.All()...)
@@ -153,7 +158,6 @@ func TestWeightedDAGTakesALargeTransaction(t *testing.T) {
 	const size = 255_000
 	forDAGs(t, paddedPlan{weights: []uint64{4, 32, 32, 32}}, func(t *testing.T, c *paddedCluster) {
 		c.Less(host.SlotBatchBytes(4, 100), size)
-		c.engine.Versions.Ready = 3
 		c.BeforeStart = func(i int, cfg *node.Config[paddedState, []byte]) {
 			if i == 0 {
 				cfg.Mempool.TxBytesMax = size

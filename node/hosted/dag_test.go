@@ -135,7 +135,7 @@ func TestDAGNetworkSwitchesItsRules(t *testing.T) {
 		c.Start(c.All()...)
 		c.Reach(2, c.All()...)
 		c.Greater(c.latencies(5)[4], 1500*time.Millisecond)
-		c.engine.Versions = host.VersionConfig{Ready: 1}
+		c.engine.Versions = host.VersionConfig{}
 		for i := range c.At {
 			c.Crash(i)
 			c.Start(i)

@@ -22,10 +22,10 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// Two of five validators go down. Without -long the leak is eight times as fast.
+// Two of five validators go down. The default quotient would take days. Without -long the leak is eight times as fast.
 func TestGasperRegainsFinalityWhileStakeMoves(t *testing.T) {
 	long.SkipUnlessWide(t)
-	p, err := gasper.New(gasper.Config{InactivityPenaltyQuotient: uint64(long.N(1<<10, 0))})
+	p, err := gasper.New(gasper.Config{InactivityPenaltyQuotient: uint64(long.N(1<<10, 1<<16-1))})
 	require.NoError(t, err)
 	engine := func(h hosted.Config) (*node.Engine, error) { return hosted.New(p, h) }
 	every, bound := chain.Slot(long.N(50, 100)), chain.Slot(long.N(240, 1200))
@@ -249,7 +249,7 @@ func TestGasperSwitchesRulesDuringAChange(t *testing.T) {
 		c.Start(0, 1, 2, 3)
 		c.Sleep(23500 * time.Millisecond)
 		c.EqualValues(20, c.Tip(0).Point.Slot, "placeholders follow")
-		versions = host.VersionConfig{Ready: 1}
+		versions = host.VersionConfig{}
 		for i := range 4 {
 			c.Stop(i)
 			c.Start(i)

@@ -57,7 +57,7 @@ func New(n Names, policy Policy, byzantine bool) *Protocol {
 func Family[P any](p *Protocol, rules []rule.Rule[P], extend func(*rule.Space, *State) P) host.Family[P] {
 	return host.Family[P]{
 		Name:           p.names.Protocol,
-		Traits:         host.Traits{Byzantine: p.byzantine, TimesRequests: true, FastReads: p.byzantine, AbandonsRounds: true, Weighted: true, Version: 2, StrictFrom: 2},
+		Traits:         host.Traits{Byzantine: p.byzantine, TimesRequests: true, FastReads: p.byzantine, AbandonsRounds: true, Weighted: true, Version: 2, StrictFrom: 2, ReadyFor: 2},
 		Facts:          []host.Kind{p.proposal, p.prepare, p.commit, p.complaint, p.report},
 		VerifyDecision: p.verifyDecision,
 		Table: func(e host.Epoch) rule.Table[P] {

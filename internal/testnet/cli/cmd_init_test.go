@@ -69,12 +69,3 @@ func TestInitRefuses(t *testing.T) {
 		require.ErrorIs(t, err, os.ErrNotExist)
 	}
 }
-
-func TestInitWarnsOfCheapSeatsUnderADAG(t *testing.T) {
-	for flags, warns := range map[string]bool{"mysticeti": true, "bullshark --rules 2": true, "mysticeti --rules 3": false, "tendermint": false} {
-		args := append([]string{"init", "--out", filepath.Join(t.TempDir(), "net"), "--consensus"}, strings.Fields(flags)...)
-		status, _, stderr := command(t.Context(), args...)
-		require.Equal(t, 0, status, stderr)
-		require.Equal(t, warns, strings.Contains(stderr, "--rules 3"), flags)
-	}
-}

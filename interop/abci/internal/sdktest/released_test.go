@@ -36,13 +36,11 @@ func TestReleasedHomes(t *testing.T) {
 			})
 			all := machinesAt(t, site)
 			upgradeHomes(t, all, stored)
-			if stored.HasIBC {
-				all[0].restart(true)
-				awaitSignedHeaders(t, all)
-				return
+			all[0].restart(true)
+			awaitSignedHeaders(t, all) // a chain with older rules has switched by itself
+			if !stored.HasIBC {
+				addIBC(t, all)
 			}
-			switchRules(t, all)
-			addIBC(t, all)
 		})
 	}
 }
@@ -105,22 +103,14 @@ func upgradeHomes(t *testing.T, all []*machine, stored storedHomes) {
 
 // restart returns once the machine makes blocks again. With replay it empties the application, which
 // then executes the release's genesis and blocks.
-func (m *machine) restart(replay bool, flags ...string) {
+func (m *machine) restart(replay bool) {
 	m.stop()
 	if replay {
 		require.NoError(m.t, os.RemoveAll(filepath.Join(m.home, "data", "application.db")))
 	}
-	m.start(nil, flags...)
+	m.start(nil)
 	m.node.expect("committed")
 	m.awaitBlocks(2)
-}
-
-func switchRules(t *testing.T, all []*machine) {
-	for i, m := range all {
-		require.Error(t, m.checkCommit(), "the rules have switched without a quorum")
-		m.restart(i == 0, "--rules", "2")
-	}
-	awaitSignedHeaders(t, all)
 }
 
 func awaitSignedHeaders(t *testing.T, all []*machine) {

@@ -188,7 +188,8 @@ func (w *network) halt(ctx context.Context, r *rand.Rand) error {
 type rulesPlan struct {
 	capped   bool // at version 0
 	ready    uint32
-	switched bool // all nodes have reported the newest version
+	due      uint32 // the version that every healthy node runs
+	switched bool   // all nodes have reported the newest version
 }
 
 func (p rulesPlan) apply(t *home.Tuning) {
@@ -198,7 +199,7 @@ func (p rulesPlan) apply(t *home.Tuning) {
 	}
 }
 
-// switchRules lifts the ceiling on all nodes, and then asks for the newest rules.
+// switchRules lifts the ceiling on all nodes, and then asks for the newest rules if they need that.
 func (w *network) switchRules(ctx context.Context, r *rand.Rand) error {
 	if !w.rules.capped {
 		return nil
@@ -211,14 +212,25 @@ func (w *network) switchRules(ctx context.Context, r *rand.Rand) error {
 
 func (w *network) liftCeiling(ctx context.Context, r *rand.Rand) error {
 	w.Logf(ctx, "the operators lift the ceiling of the rules")
-	w.rules.capped = false
+	w.rules.capped, w.rules.due = false, w.protocol.Traits.ReadyFor
 	return w.restartEach(ctx, r, w.present(), func(*member) {})
 }
 
 func (w *network) orderSwitch(ctx context.Context, r *rand.Rand) error {
+	if !w.protocol.switchesOnRequest() {
+		return nil
+	}
 	w.Logf(ctx, "the operators ask for rule version %d", w.protocol.Traits.Version)
-	w.rules.ready = w.protocol.Traits.Version
+	w.rules.ready, w.rules.due = w.protocol.Traits.Version, w.protocol.Traits.Version
 	return w.restartEach(ctx, r, w.present(), func(*member) {})
+}
+
+// switchesOnRequest reports whether an existing network takes the newest rules only if its operators ask.
+func (p protocol) switchesOnRequest() bool { return p.Traits.ReadyFor < p.Traits.Version }
+
+// awaitsOrder reports whether a condition rightly warns that the operators have not asked for the newest rules yet.
+func (w *network) awaitsOrder(c health.Condition) bool {
+	return c.Kind == health.WrongVersion && c.Warning && w.oldRules && w.rules.due < w.protocol.Traits.Version
 }
 
 // finalityLag is how many blocks the tip is usually ahead of the final one.

@@ -117,6 +117,7 @@ func (w *network) unhealthy(ctx context.Context, height chain.BlockNo) error {
 		}
 		conditions := slices.DeleteFunc(slices.Clone(query(ctx, m.health.Conditions)), w.missesOnlyAbsent)
 		conditions = slices.DeleteFunc(conditions, func(c health.Condition) bool { return c.Kind == health.Unseated }) // events take seats
+		conditions = slices.DeleteFunc(conditions, w.awaitsOrder)
 		switch s := query(ctx, n.Status); {
 		case s.Final < uint64(height):
 			return fmt.Errorf("%s has finalized block %d, want %d", m.name, s.Final, height)
@@ -124,7 +125,7 @@ func (w *network) unhealthy(ctx context.Context, height chain.BlockNo) error {
 			return fmt.Errorf("%s still reports %w", m.name, conditions[0])
 		case m.filled:
 			return fmt.Errorf("the disk of %s is still nearly full", m.name)
-		case s.Rules < w.rules.ready:
+		case s.Rules < w.rules.due:
 			return fmt.Errorf("%s runs rule version %d: %s", m.name, s.Rules, s.RulesAdvice)
 		}
 	}
@@ -133,7 +134,7 @@ func (w *network) unhealthy(ctx context.Context, height chain.BlockNo) error {
 
 // noteChanges brings up to date what the next events need to know of a healthy network.
 func (w *network) noteChanges(ctx context.Context) {
-	if w.rules.ready > 0 && !w.rules.switched {
+	if w.oldRules && w.rules.due == w.protocol.Traits.Version && !w.rules.switched {
 		w.rules.switched = true
 		w.Reach(pathRules)
 	}

@@ -35,7 +35,7 @@ func (l Ledger) liarPaths(p protocol) []string {
 	if !p.Traits.Forks && l.Stake != nil {
 		paths = append(paths, pathChurn)
 	}
-	if p.Traits.Version > 0 {
+	if p.switchesOnRequest() {
 		paths = append(paths, pathTwoFaced)
 	}
 	return paths
@@ -111,6 +111,9 @@ func (w *network) lie(ctx context.Context, r *rand.Rand) error {
 // splitSwitch makes so many validators ready for newer rules that the liar completes their quorum. It shows that
 // to one member only, and falls silent. The operators then finish the switch.
 func (w *network) splitSwitch(ctx context.Context, r *rand.Rand) error {
+	if !w.protocol.switchesOnRequest() { // the correct validators are all ready, and need no liar
+		return w.switchRules(ctx, r)
+	}
 	if err := cmp.Or(w.liftCeiling(ctx, r), w.judge(ctx)); err != nil {
 		return err
 	}

@@ -89,15 +89,19 @@ func (w *world) startOutdated(ctx context.Context, r *rand.Rand) {
 	w.bringBack(ctx, m)
 }
 
-// switchRules lifts the ceiling on all members, and then orders the switch.
+// switchRules lifts the ceiling on all members, and then orders the switch if that does not come by itself.
 func (w *world) switchRules(ctx context.Context, r *rand.Rand) {
 	if w.rules.Ceiling == nil {
 		return
 	}
-	for _, rules := range []host.VersionConfig{{}, {Ready: w.traits.Version}} {
+	steps := []host.VersionConfig{{}}
+	if w.traits.ReadyFor < w.traits.Version {
+		steps = append(steps, host.VersionConfig{Ready: w.traits.Version})
+	}
+	for _, rules := range steps {
 		w.rules = rules
 		w.roll(ctx, r, w.shuffled(r), func(m *member) {
-			w.logf("the operator starts %s without a ceiling, ready for the rules of version %d", m, rules.Ready)
+			w.logf("the operator starts %s without a ceiling, ready for the rules of version %d", m, max(rules.Ready, w.traits.ReadyFor))
 			m.rules = rules
 		})
 	}

@@ -78,8 +78,6 @@ func (w *world) run(ctx context.Context) error {
 	w.release = pick(r, 0, 0, r.IntN(len(w.releases)))
 	if w.OldRules {
 		w.rules.Ceiling = new(uint32)
-	} else if w.traits.OptInFrom > 0 {
-		w.rules.Ready = w.traits.Version
 	}
 	w.found(ctx, r, nil)
 	for number := 0; number < w.Episodes && ctx.Err() == nil; number++ {
