@@ -12,7 +12,7 @@ import (
 func gasperEntry() catalog.Entry {
 	e := gasperWith(gasper.Protocol())
 	e.Variant = gasperVariant
-	e.VariantHelp = "gasper-SLOTS-QUOTIENT sets Gasper's epoch and inactivity leak, which takes days with gasper-4-4294967296"
+	e.VariantHelp = "gasper-SLOTS-QUOTIENT sets Gasper's epoch and the pace of its inactivity leak"
 	return e
 }
 

@@ -50,7 +50,7 @@ func (s *state) mayPay(member rule.Peer, left []int64) bool {
 
 // recordsMajority reports whether a block adds attestations of the previous epoch, and leaves a majority.
 func (c beaconChain) recordsMajority(depth uint64, parent, e *entry) bool {
-	return c.worthRecording(depth, c.advance(parent, e.State.epoch()), e.State)
+	return c.pacedBy(parent.block).worthRecording(depth, c.advance(parent, e.State.epoch()), e.State)
 }
 
 // fitsChain is mayRecord for a received block, whose parent has this depth. A majority of many members

@@ -19,7 +19,7 @@
 //
 // When a majority attests and nothing is finalized, the balances of the others leak until that
 // majority holds two thirds. This trades safety for progress: until the balances have recovered, less
-// than a third of the original weight can be a third of the balance.
+// than a third of the original weight can be a third of the balance. [Config] gives the pace of the leak.
 //
 // Members sign the checkpoint that they see finalized. The signatures of a majority of the weight
 // are the certificate with which the host applies blocks and proves them to others.

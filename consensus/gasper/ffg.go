@@ -13,10 +13,11 @@ type beaconChain struct {
 	setup     host.Epoch
 	inherited *inheritance
 	held      map[root]host.HeldBody // setup.Undecided, by body
+	slowLeak  bool                   // see pacedBy
 }
 
 func newChain(p *protocol, e host.Epoch) beaconChain {
-	c := beaconChain{p, e, p.inheritanceOf(e), map[root]host.HeldBody{}}
+	c := beaconChain{protocol: p, setup: e, inherited: p.inheritanceOf(e), held: map[root]host.HeldBody{}}
 	for _, b := range e.Undecided {
 		c.held[b.Body] = b
 	}
@@ -71,6 +72,7 @@ const settledAfter = 4
 
 // advance is process_slots: it returns the state after a block, moved on to an epoch.
 func (c beaconChain) advance(from *entry, epoch uint64) beaconState {
+	c = c.pacedBy(from.block)
 	s := from.State
 	for i := 0; s.epoch() < epoch; i++ {
 		next := s.epoch() + 1

@@ -1,7 +1,7 @@
 package gasper
 
 // form is the kind of a block. It is the first byte of block.Attestations, where the codec names the
-// encoded type, so both versions of the rules share one stored and signed block type.
+// encoded type, so all versions of the rules share one stored and signed block type.
 type form uint8
 
 const (
@@ -12,39 +12,68 @@ const (
 	formAdopted  form = 6 // it stands for one of the earlier adopted bodies, and appears only in proofs
 )
 
+// From version 3 on, these first bytes stand for formPayload and formEmpty, and slow the leak after
+// their block. The pace has to follow the chain, since members switch versions one by one.
+const (
+	slowPayloadByte = 9
+	slowEmptyByte   = 10
+)
+
 // These are what block.Attestations encodes, besides []included and adoption.
 type (
 	payloadVotes []included
 	emptyVotes   []included
 	adoptedMark  bool
+
+	slowPayloadVotes []included
+	slowEmptyVotes   []included
 )
 
 // form returns formOriginal for a malformed block too.
 func (b block) form() form {
-	if b.Attestations != "" {
-		if f := form(b.Attestations[0]); f >= formPayload && f <= formAdopted {
-			return f
-		}
+	if b.Attestations == "" {
+		return formOriginal
+	}
+	switch f := form(b.Attestations[0]); f {
+	case slowPayloadByte:
+		return formPayload
+	case slowEmptyByte:
+		return formEmpty
+	case formPayload, formEmpty, formAdoption, formAdopted:
+		return f
 	}
 	return formOriginal
 }
 
-// version returns the first version of the rules that has this form.
-func (f form) version() uint32 {
-	if f == formOriginal {
+// slowsLeak reports whether the epochs between a block and its children leak at the pace of version 3.
+func (b block) slowsLeak() bool {
+	return b.Attestations != "" && (b.Attestations[0] == slowPayloadByte || b.Attestations[0] == slowEmptyByte)
+}
+
+// version returns the first version of the rules that has such blocks.
+func (b block) version() uint32 {
+	switch {
+	case b.slowsLeak():
+		return slowLeakFrom
+	case b.form() == formOriginal:
 		return 0
 	}
 	return 1
 }
 
-func (p *protocol) encodeVotes(f form, list []included) string {
-	switch f {
-	case formPayload:
-		return string(p.codec.Append(nil, payloadVotes(list)))
-	case formEmpty:
-		return string(p.codec.Append(nil, emptyVotes(list)))
+// encodeVotes returns block.Attestations as this replica's version of the rules has it.
+func (c beaconChain) encodeVotes(f form, list []included) string {
+	switch slow := c.setup.Version >= slowLeakFrom; {
+	case f == formPayload && slow:
+		return string(c.codec.Append(nil, slowPayloadVotes(list)))
+	case f == formEmpty && slow:
+		return string(c.codec.Append(nil, slowEmptyVotes(list)))
+	case f == formPayload:
+		return string(c.codec.Append(nil, payloadVotes(list)))
+	case f == formEmpty:
+		return string(c.codec.Append(nil, emptyVotes(list)))
 	}
-	return string(p.codec.Append(nil, list))
+	return string(c.codec.Append(nil, list))
 }
 
 func (p *protocol) decodeVotes(b block) (_ []included, ok bool) {
@@ -55,6 +84,10 @@ func (p *protocol) decodeVotes(b block) (_ []included, ok bool) {
 	case payloadVotes:
 		return list, true
 	case emptyVotes:
+		return list, true
+	case slowPayloadVotes:
+		return list, true
+	case slowEmptyVotes:
 		return list, true
 	}
 	return nil, false

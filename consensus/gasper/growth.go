@@ -92,6 +92,8 @@ func (s *state) mayExtend(tx *rule.Tx, head *entry) bool {
 	switch f := s.nextForm(head); {
 	case head.Slot >= s.slot.Get(tx) || !s.mayFollow(head, f):
 		return false
+	case head.version() > s.setup.Version: // it has learned this block from a certificate, and has yet to switch
+		return false
 	case f == formOriginal:
 		return s.mayRecord(tx, head, head.Height-s.anchor(tx).Height)
 	}
@@ -109,10 +111,11 @@ func (s *state) mayRecord(tx *rule.Tx, head *entry, depth uint64) bool {
 	for _, v := range s.recentVotes(tx) {
 		after, _ = after.include(v, s.slot.Get(tx))
 	}
-	return s.worthRecording(depth, before, after)
+	return s.pacedBy(head.block).worthRecording(depth, before, after)
 }
 
 // worthRecording reports whether the attestations between two states of an epoch bring finality closer.
+// It goes by the pace of the parent, so that the first block of the slow leak need not wait for a step of it.
 func (c beaconChain) worthRecording(depth uint64, before, after beaconState) bool {
 	known := after.Previous.Attesters
 	leaks := depth < leakBlocksMax && c.isLeakStep(after)

@@ -17,6 +17,11 @@ const (
 	recoveryEpochs = 64 // of attesting, in which a whole balance comes back
 
 	steadyQuotientMax = 1 << 20 // up to which every epoch leaks
+
+	// From this version of the rules on, only one in slowLeakStride epochs leaks. Another default quotient
+	// would do the same, but would rename the protocol, whose name is in signatures and store keys.
+	slowLeakFrom   = 3
+	slowLeakStride = 256
 )
 
 // leakStride returns the number of epochs from one step of the leak to the next. Each step needs a block,
@@ -29,8 +34,19 @@ func leakStride(quotient uint64) uint64 {
 	return stride
 }
 
+// pacedBy returns the state transition between a block and its children.
+func (c beaconChain) pacedBy(parent block) beaconChain {
+	c.slowLeak = parent.slowsLeak()
+	return c
+}
+
 // isLeakStep reports whether the attestations of a state's previous epoch count for the leak.
-func (p *protocol) isLeakStep(s beaconState) bool { return s.Previous.Target.Epoch%p.stride == 0 }
+func (c beaconChain) isLeakStep(s beaconState) bool {
+	if c.slowLeak {
+		return s.Previous.Target.Epoch%slowLeakStride == 0
+	}
+	return s.Previous.Target.Epoch%c.stride == 0
+}
 
 // leakWarning returns the value of host.WarningNote.
 func (c beaconChain) leakWarning(l leak) string {

@@ -104,7 +104,10 @@ func checkBlock(e host.Epoch, f rule.Fact[uint64, block]) error {
 	if want := proposer(e, f.Slot); f.Author != want {
 		return fmt.Errorf("gasper: member %d proposes in slot %d, whose proposer is %d", f.Author, f.Slot, want)
 	}
-	if version := f.Value.form().version(); version > e.Version {
+	if f.Value.slowsLeak() && e.Version < slowLeakFrom {
+		return host.ErrNotYet // v0.8.0 relays it as a malformed block, so the sender is not to blame under any quotient
+	}
+	if version := f.Value.version(); version > e.Version {
 		return fmt.Errorf("gasper: a block of rule version %d under version %d", version, e.Version)
 	}
 	return nil

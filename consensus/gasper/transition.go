@@ -101,6 +101,9 @@ func (c beaconChain) transition(parent *entry, b block, admitted func(vote) bool
 	if !c.mayFollow(parent, b.form()) || b.form() == formEmpty && b.Body != parent.Body {
 		return state, false
 	}
+	if parent.slowsLeak() && !b.slowsLeak() { // or one proposer could bring the fast leak back
+		return state, false
+	}
 	var unverified []vote
 	for _, v := range votes {
 		if v.Author == author && len(v.Proof) > 0 { // it would not be verified, and could be padding

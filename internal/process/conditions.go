@@ -123,18 +123,29 @@ func LogLifetime(ctx context.Context, log *slog.Logger, height func(*stm.Tx) uin
 	return err
 }
 
-// CheckRules warns of members that say that they lack the running version of the rules. rules may be nil.
+// CheckRules warns of members that say that they lack the running version of the rules, and of a newer
+// version that begins only if the operators ask for it. rules may be nil.
 func CheckRules(rules *host.VersionStatus) health.Condition {
-	if rules == nil || len(rules.Outdated) == 0 {
-		return health.Condition{}
+	switch {
+	case rules == nil || rules.Running == 0: // a replica that joins a network is at 0 until it has heard the members
+	case len(rules.Outdated) > 0:
+		return health.Condition{
+			Kind: health.WrongVersion, Warning: true,
+			Cause: fmt.Sprintf("rule version %d is running, and %d of the members do not support it, so they stop once members or weights are set, "+
+				"which staking does in the first block",
+				rules.Running, len(rules.Outdated)),
+			Remedy: fmt.Sprintf("upgrade them and remove their ceiling, or found the network again with a ceiling on all nodes (--rules-ceiling %d)",
+				rules.Running-1),
+		}
+	case rules.Ready == rules.Running && rules.Running < rules.Supported:
+		return health.Condition{
+			Kind: health.WrongVersion, Warning: true,
+			Cause: fmt.Sprintf("this network runs rule version %d, which has a fault that version %d corrects", rules.Running, rules.Supported),
+			Remedy: fmt.Sprintf("once all nodes and light clients run this release, restart the validators one at a time with --rules %d; "+
+				"to keep the older rules, give --rules-ceiling %d to all nodes", rules.Supported, rules.Running),
+		}
 	}
-	return health.Condition{
-		Kind: health.WrongVersion, Warning: true,
-		Cause: fmt.Sprintf("rule version %d is running, and %d of the members do not support it, so they stop once members or weights are set, "+
-			"which staking does in the first block",
-			rules.Running, len(rules.Outdated)),
-		Remedy: fmt.Sprintf("upgrade them, or found the network again with a ceiling on the newer nodes (--rules-ceiling %d)", rules.Running-1),
-	}
+	return health.Condition{}
 }
 
 // BeforeGenesis is the condition of a replica whose chain has not begun.

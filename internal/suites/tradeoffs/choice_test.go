@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
@@ -144,6 +145,9 @@ func TestLogsSendLessThanTendermint(t *testing.T) {
 // are down.
 func outage(t *testing.T, protocol string, length time.Duration, down ...int) (grown, final chain.BlockNo) {
 	plan{protocol: protocol, validators: 5}.run(t, func(c *cluster) {
+		c.Tune = func(_ int, _ *config, e *catalog.EngineConfig) {
+			e.Timeout, e.Versions.Ceiling = timeout, new(uint32(2)) // Gasper's newest rules take days to leak
+		}
 		c.Start(c.All()...)
 		c.Reach(0, c.All()...)
 		c.Include(0, []byte{0, 0, 1})
