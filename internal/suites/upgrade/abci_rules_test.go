@@ -32,16 +32,16 @@ func startABCIPair(t *testing.T, site recordingtest.Site, binary string) abciPai
 	return p
 }
 
-func (p abciPair) start(i int, binary string, flags ...string) {
+func (p abciPair) start(i int, binary string) {
 	n := p.nodes[i]
 	listen := fmt.Sprint("/ip4/127.0.0.1/tcp/", p.site.Port+i*portsPerABCINode)
-	n.start(binary, append(flags, "--home", filepath.Join(n.home, n.name), "--listen", listen)...)
+	n.start(binary, "--home", filepath.Join(n.home, n.name), "--listen", listen)
 }
 
-func (p abciPair) restartEach(flags ...string) {
+func (p abciPair) restartEach() {
 	for i, n := range p.nodes {
 		n.stop(syscall.SIGTERM)
-		p.start(i, current(abci), flags...)
+		p.start(i, current(abci))
 		n.awaitBlocks(3)
 	}
 }
@@ -60,9 +60,9 @@ func storeABCIPair(t *testing.T, site recordingtest.Site, protocol string) map[s
 }
 
 // A live release votes together with today's program during the upgrade. One with version 2 of the
-// rules signs headers from the start.
+// rules signs headers from the start, and an older one switches by itself.
 func TestABCINetworkSwitchesToSignedHeaders(t *testing.T) {
-	r := needRelease(t)
+	needRelease(t)
 	forEach(t, "tendermint jolteon", func(t *testing.T, protocol string) {
 		site, history := recordingtest.Written(t, source, 2*portsPerABCINode, func(site recordingtest.Site) map[string]string {
 			return storeABCIPair(t, site, protocol)
@@ -70,11 +70,6 @@ func TestABCINetworkSwitchesToSignedHeaders(t *testing.T) {
 		p := startABCIPair(t, site, oldest(abci))
 		n := p.nodes[0]
 		p.restartEach()
-		if r.rules < 2 {
-			refusal, err := n.request("GET", "/commit")
-			require.Contains(t, fmt.Sprint(refusal, err), "--rules 2")
-			p.restartEach("--rules", "2")
-		}
 		await(t, "a header is signed", func() bool {
 			answer, _ := n.request("GET", "/commit")
 			return strings.Contains(answer, "signed_header")

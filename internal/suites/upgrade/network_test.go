@@ -80,7 +80,10 @@ func (w *network) path(names ...string) string { return filepath.Join(w.dir, fil
 func (w *network) start(binary string, nodes ...*server) {
 	w.t.Helper()
 	for _, n := range nodes {
-		args := []string{"node", "--home", filepath.Join(w.dir, n.name), "--consensus", w.protocol, "--log-level", "warn", "--until-stdin-closes"}
+		args := []string{"node", "--home", filepath.Join(w.dir, n.name), "--log-level", "warn", "--until-stdin-closes"}
+		if w.protocol != "" {
+			args = append(args, "--consensus", w.protocol)
+		}
 		n.start(binary, slices.Concat(args, strings.Fields(releases[*commit].nodeFlags), w.flags)...)
 	}
 	awaitAnswers(nodes...)

@@ -50,7 +50,7 @@ type release struct {
 	serviceFormat                   uint64
 	rules                           uint32 // the version of the consensus rules with which new networks begin
 	versionedRules                  string // the protocols whose new networks run that version, if it is positive
-	outdatedRules                   string // the protocols whose validators can ask for newer rules
+	outdatedRules                   string // the protocols whose stored networks are taken to newer rules
 	optionalRules                   string // the protocols that have version 3, which validators must ask for
 	appVersion                      int    // the newest version with which cmd/synod can found its chain
 	sparse                          bool   // see skipUnrecorded
@@ -110,6 +110,8 @@ func describeReleases() map[string]release {
 	r.savesDeployments = true
 	r.modules = true
 	all["a97db00b"] = r
+
+	r.outdatedRules = "gasper mysticeti bullshark"
 	all[newest] = r
 	return all
 }

@@ -22,24 +22,42 @@ func (l *load) restart(nodes ...*server) {
 	}
 }
 
-// switchRules takes a running network of today's nodes from an earlier version to the newest, and stops it.
-func (l *load) switchRules(before uint32, stored []api.Block) {
-	newest := uint32(2)
-	if listed("mysticeti bullshark", l.protocol) {
-		newest = 3
+// rulesUnasked returns the version to which a network of today's nodes switches by itself.
+func (w *network) rulesUnasked() uint32 {
+	if listed("mysticeti bullshark", w.protocol) {
+		return 3
 	}
-	l.flags = []string{"--rules", fmt.Sprint(newest)}
+	return 2
+}
+
+func (w *network) awaitRules(version uint32, nodes ...*server) {
+	w.t.Helper()
+	for _, n := range nodes {
+		await(w.t, fmt.Sprintf("%s runs version %d of the rules", n.name, version), func() bool { return w.status(n).Rules == version })
+	}
+}
+
+// askForSlowLeak takes a Gasper network to version 3, which v0.8.0 lacks.
+func (l *load) askForSlowLeak() {
+	await(l.t, "the log names the flag", func() bool { return strings.Contains(readFile(l.t, l.nodes[0].log), "--rules 3") })
+	l.flags = []string{"--rules", "3"}
 	l.restart(l.nodes[:size/2]...)
 	for _, n := range l.nodes {
 		await(l.t, n.name+" knows that half are ready", func() bool { return strings.Contains(l.status(n).RulesAdvice, "not ready: 2") })
-		require.Equal(l.t, before, l.status(n).Rules)
+		require.EqualValues(l.t, 2, l.status(n).Rules)
 	}
-	require.Contains(l.t, run(l.t, current(testnet), "status", "--node", l.nodes[0].url()), fmt.Sprint("all members support rule version ", newest))
+	require.Contains(l.t, run(l.t, current(testnet), "status", "--node", l.nodes[0].url()), "all members support rule version 3")
 	l.restart(l.nodes[size/2:]...)
-	for _, n := range l.nodes {
-		await(l.t, n.name+" switches", func() bool { return l.status(n).Rules == newest })
-	}
+	l.awaitRules(3, l.nodes...)
+	l.awaitFinality()
+}
 
+// switchRules sees a running network of today's nodes from an earlier version to the newest, and stops it.
+func (l *load) switchRules(stored []api.Block) {
+	l.awaitRules(l.rulesUnasked(), l.nodes...)
+	if l.protocol == "gasper" {
+		l.askForSlowLeak()
+	}
 	l.bondUpTo(1200)
 	l.bondUpTo(1300)
 	l.advance(5)

@@ -40,7 +40,6 @@ func TestStoredNetwork(t *testing.T) {
 // storedNetwork is what the stores of a network must hold.
 type storedNetwork struct {
 	Blocks   []api.Block
-	Rules    uint32
 	Nonces   [size]uint64
 	Accepted []chain.Hash
 }
@@ -57,11 +56,10 @@ func (w *network) store(staking bool, killed int) storedNetwork {
 	l.settle()
 	w.awaitFinality()
 	blocks := w.chain(w.nodes[0])[:8]
-	rules := w.status(w.nodes[0]).Rules
 	l.advance(4) // leaves transfers pending
 	stop(syscall.SIGKILL, w.nodes[:killed]...)
 	stop(syscall.SIGTERM, w.nodes[killed:]...)
-	return storedNetwork{blocks, rules, l.nonces, l.accepted}
+	return storedNetwork{blocks, l.nonces, l.accepted}
 }
 
 // openAlone starts one node at a time, so that it cannot fetch from a peer what it failed to read.
@@ -92,7 +90,7 @@ func testStoredNetwork(t *testing.T, protocol string, staking bool, killed int) 
 	l.requireIndexed(w.nodes[size-1])
 	require.True(t, !staking || w.bonded(w.nodes[0]), "the bond is lost")
 	if staking && listed(releases[*commit].outdatedRules, protocol) {
-		l.switchRules(stored.Rules, stored.Blocks)
+		l.switchRules(stored.Blocks)
 	}
 }
 

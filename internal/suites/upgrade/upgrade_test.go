@@ -15,11 +15,11 @@ import (
 	"github.com/synodkit/synod/internal/testnet/api"
 )
 
-// requireRules checks that a node has kept the version of the rules with which the release began.
+// requireRules checks that a node whose quorum is not upgraded has kept the version of the rules with which the release began.
 func (w *network) requireRules(n *server) {
 	w.t.Helper()
 	if r := releases[*commit]; listed(r.versionedRules, w.protocol) {
-		await(w.t, fmt.Sprintf("%s runs version %d of the rules", n.name, r.rules), func() bool { return w.status(n).Rules == r.rules })
+		w.awaitRules(r.rules, n)
 	}
 }
 
@@ -40,45 +40,65 @@ func (w *network) requirePrefix(n *server, want []api.Block) {
 }
 
 func TestRollingUpgrade(t *testing.T) {
-	forEach(t, needPrograms(t).shapes, func(t *testing.T, protocol string) {
+	r := needPrograms(t)
+	forEach(t, r.shapes, func(t *testing.T, protocol string) {
 		w := newNetwork(t, protocol)
-		w.upgradeUnderLoad(w.requireRules)
+		w.start(released(testnet), w.nodes...)
+		w.upgradeUnderLoad(r.rules)
+		w.replayOnNewNode(current(testnet))
+		stop(syscall.SIGTERM, w.nodes...)
 	})
 }
 
-// The newest release can found a network on older rules, so today's nodes must still vote under those.
-// Version 1 runs only with -long.
+// The newest release keeps a network on the rules with which it was founded, so today's nodes must vote under
+// those until they have a quorum. Version 1 runs only with -long.
 func TestRollingUpgradeUnderOlderRules(t *testing.T) {
-	r, ceilings := needPrograms(t), "0"
+	r, founded := needPrograms(t), []uint32{0}
 	if long.On() {
-		ceilings += " 1"
+		founded = append(founded, 1)
 	}
 	forEach(t, r.versionedRules, func(t *testing.T, protocol string) {
-		forEach(t, ceilings, func(t *testing.T, ceiling string) {
-			w := newNetwork(t, protocol)
-			w.flags = []string{"--rules-ceiling", ceiling}
-			w.upgradeUnderLoad(func(n *server) {
-				await(t, n.name+" runs version "+ceiling+" of the rules", func() bool { return fmt.Sprint(w.status(n).Rules) == ceiling })
+		for _, version := range founded {
+			t.Run(fmt.Sprint(version), func(t *testing.T) {
+				t.Parallel()
+				w := newNetwork(t, protocol)
+				w.flags = []string{"--rules-ceiling", fmt.Sprint(version)}
+				w.start(released(testnet), w.nodes...)
+				w.awaitHeight(1)
+				stop(syscall.SIGTERM, w.nodes...)
+				w.flags = nil
+				w.start(released(testnet), w.nodes...)
+				w.upgradeUnderLoad(version)
+				stop(syscall.SIGTERM, w.nodes...)
 			})
-		})
+		}
 	})
 }
 
-// upgradeUnderLoad founds a network with the release, replaces one node after the other, and checks the
-// rules of each. A quorum is three of the four nodes. So finality with two of each version, or with one
-// node down, shows that old and new nodes vote together.
-func (w *network) upgradeUnderLoad(requireRules func(*server)) {
+// upgradeUnderLoad replaces one node of the release after the other. A quorum is three of the four nodes.
+// So finality with two of each version, or with one node down, shows that old and new nodes vote together.
+// The restart that completes a quorum switches the rules, also on a node of the release.
+func (w *network) upgradeUnderLoad(founded uint32) {
+	quorum := size - 1
+	if w.protocol == "snowman" { // its default parameters need all four
+		quorum = size
+	}
 	l := newLoad(w)
-	w.start(released(testnet), w.nodes...)
 	l.advance(5)
 	for i, n := range w.nodes {
 		stop(syscall.SIGTERM, n)
-		if w.protocol != "snowman" { // its default parameters need all four
+		if quorum < size {
 			l.advance(4)
 		}
 		w.start(current(testnet), n)
 		l.advance(4)
-		requireRules(n)
+		switch {
+		case !listed(releases[*commit].versionedRules, w.protocol):
+		case i+1 < quorum:
+			w.awaitRules(founded, w.nodes...)
+		default:
+			w.awaitRules(w.rulesUnasked(), w.nodes...)
+		}
 		if i == 1 { // two nodes of each version
 			l.bursts()
 		}
@@ -88,5 +108,4 @@ func (w *network) upgradeUnderLoad(requireRules func(*server)) {
 		}
 		w.awaitFinality()
 	}
-	stop(syscall.SIGTERM, w.nodes...)
 }

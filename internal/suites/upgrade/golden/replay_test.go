@@ -113,3 +113,14 @@ func (r *recording) resume(t *testing.T, p host.Protocol) {
 		})
 	})
 }
+
+// A rolling upgrade switches a network to Traits.ReadyFor, so the newest release must have that version.
+// Once a release has a version, no network should stay without it.
+func TestReplicasAreReadyForTheReleasedRules(t *testing.T) {
+	for name, p := range protocols() {
+		if _, traits := p.Describe(); traits.Version > 0 {
+			require.True(t, hasRun(t, name, traits.ReadyFor), "no release has version %d of %s", traits.ReadyFor, name)
+			require.False(t, hasRun(t, name, traits.ReadyFor+1), "raise Traits.ReadyFor of %s", name)
+		}
+	}
+}
