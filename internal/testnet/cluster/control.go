@@ -87,7 +87,7 @@ func (c *Cluster) Restart(ctx context.Context, i int) error {
 func (c *Cluster) Add(ctx context.Context, i int) error {
 	return c.command(ctx, "add", i, func(Instance) error {
 		err := cmp.Or(c.update(ctx, i, func(m *member) { m.State = Starting }), c.await(ctx, i, Running))
-		for j := range c.members { // its side of a partition learns its address only now
+		for j := range c.members { // the other sides of a partition learn its address only now
 			err = cmp.Or(err, c.inject(ctx, j))
 		}
 		return err
@@ -133,6 +133,7 @@ func (c *Cluster) Clear(ctx context.Context, i int) error {
 
 // Partition lets nodes talk only within their group. The nodes that no group lists form another.
 // It replaces an earlier partition and outlasts restarts. Connections close shortly after it returns.
+// Peers that are not nodes of the cluster, such as clients, keep their connections to every group.
 func (c *Cluster) Partition(ctx context.Context, groups [][]int) error {
 	of := make([]int, c.Len())
 	for g, group := range groups {
@@ -193,16 +194,15 @@ func (c *Cluster) inject(ctx context.Context, i int) error {
 	return err
 }
 
+// faults returns those of node i. A node that has never run has no address, and is not listed yet. It starts
+// with its own list, which keeps it from the other groups until they have theirs.
 func (c *Cluster) faults(tx *stm.Tx, i int) fault.Set {
 	m := c.members[i].Get(tx)
-	var group []p2p.PeerID
+	var others []p2p.PeerID
 	for _, v := range c.members {
-		if other := v.Get(tx); other.Group == m.Group {
-			group = append(group, p2p.PeerID(other.Address[strings.LastIndex(other.Address, "/")+1:]))
+		if other := v.Get(tx); other.Group != m.Group && other.Address != "" {
+			others = append(others, p2p.PeerID(other.Address[strings.LastIndex(other.Address, "/")+1:]))
 		}
 	}
-	if len(group) == c.Len() {
-		group = nil
-	}
-	return fault.Set{Only: group, Points: m.points}
+	return fault.Set{Refuse: others, Points: m.points}
 }

@@ -31,7 +31,7 @@ var ErrInjected = errors.New("injected fault")
 
 // Set is the faults that apply to a node.
 type Set struct {
-	Only   []p2p.PeerID `json:"only,omitempty"`   // if not empty, all other peers are refused
+	Refuse []p2p.PeerID `json:"refuse,omitempty"` // the nodes beyond a partition; clients are never listed
 	Points []string     `json:"points,omitempty"` // armed fail points
 }
 
@@ -45,7 +45,7 @@ type state struct {
 }
 
 func (s state) refuses(p p2p.PeerID) bool {
-	return s.paused || len(s.Only) > 0 && !slices.Contains(s.Only, p)
+	return s.paused || slices.Contains(s.Refuse, p)
 }
 
 // New returns an injector that applies s.
@@ -94,7 +94,7 @@ func (in *Injector) Enforce(ctx context.Context, network node.Network) error {
 	for {
 		refused, err := stm.Query(ctx, func(tx *stm.Tx) []p2p.PeerID {
 			s := in.state.Get(tx)
-			tx.Check(s.paused || len(s.Only) > 0)
+			tx.Check(s.paused || len(s.Refuse) > 0)
 			refused := slices.DeleteFunc(slices.Clone(network.Connected(tx)), func(p p2p.PeerID) bool { return !s.refuses(p) })
 			tx.Check(len(refused) > 0)
 			return refused
