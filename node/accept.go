@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/internal/origin"
+	"github.com/synodkit/synod/node/internal/attach"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/p2p/mesh"
@@ -20,7 +21,7 @@ import (
 var ErrStranger = errors.New("node: no accepted handshake")
 
 // acceptor serves the sessions that peers open. A peer gets nothing but the handshake until this
-// node has accepted one from it.
+// node has accepted one from it. The protocols of Config.Attach are exempt.
 type acceptor struct {
 	cfg     *settings
 	alerts  *alerts
@@ -29,11 +30,17 @@ type acceptor struct {
 
 	handlers map[string]side                // by protocol ID; nil during Join
 	followed func(*stm.Tx, p2p.PeerID) bool // reports whether a peer has a follower task
+
+	attachment *attach.Attachment // may be nil
 }
 
 // accept serves what peers open, in one task per peer and protocol.
 func (a *acceptor) accept(ctx context.Context) error {
-	return mesh.Serve(ctx, a.cfg.Network, func(in p2p.Incoming) func(context.Context) error {
+	var network p2p.Network = a.cfg.Network
+	if a.attachment != nil {
+		network = a.attachment.Without(network)
+	}
+	return mesh.Serve(ctx, network, func(in p2p.Incoming) func(context.Context) error {
 		return func(ctx context.Context) error { return a.served(ctx, &in, a.serve(ctx, &in)) }
 	})
 }

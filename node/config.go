@@ -20,9 +20,11 @@ import (
 	"github.com/synodkit/synod/p2p/account"
 	"github.com/synodkit/synod/p2p/governor"
 	"github.com/synodkit/synod/p2p/keepalive"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/middleware"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/p2p/txsubmission"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/trace"
@@ -131,6 +133,15 @@ type Config[S, X any] struct {
 	Select func(Proposal[S, X]) [][]byte
 	// Supplies, if set, reports whether Select has transactions of its own. It wakes an idle chain.
 	Supplies func(*stm.Tx) bool
+
+	// Attach, if set, adds the program's own tasks and protocols to the running node. It starts its tasks in s,
+	// and returns the sessions to run on network, of which at most 16 may have a Start. They are opened with
+	// every connected node of this chain, and served to every peer that is not banned, also to clients without
+	// a handshake. They never cost a peer its connection. The keys of Store below "app/" are the program's.
+	//
+	// An error or a panic in Attach or in s, and a panic in a session, end s but not the node. The node reports
+	// the warning health.AttachmentFailed, and calls Attach again after s has ended. See docs/attach.md.
+	Attach func(ctx context.Context, s *registry.Scope, n *Node[S, X], network p2p.Network) ([]mesh.Session, error)
 
 	// ClaimStore makes a block producer without votes, such as one of RoundRobin or Praos, tell its peers
 	// which store it signs with. If it comes back with another, they refuse it, and it stops with

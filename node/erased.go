@@ -20,6 +20,7 @@ import (
 	"github.com/synodkit/synod/p2p/account"
 	"github.com/synodkit/synod/p2p/blockfetch"
 	"github.com/synodkit/synod/p2p/governor"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -62,6 +63,7 @@ type erasedNode interface {
 	Learn(ctx context.Context, addr string) error
 	Stats(tx *stm.Tx) Stats
 	Epoch(tx *stm.Tx) ledger.Epoch
+	ValidatorPeers(tx *stm.Tx) map[sign.PublicKey]p2p.PeerID
 }
 
 //go:noinline
@@ -115,6 +117,11 @@ func eraseSettings[S, X any](c Config[S, X]) *settings {
 				pending[i] = mempool.Entry[X]{ID: e.ID, Ticket: e.Ticket, Raw: e.Raw, X: erase.To[X](e.X)}
 			}
 			return choose(Proposal[S, X]{p.Parent, erase.To[S](p.State), p.Slot, p.BytesMax, pending})
+		}
+	}
+	if attach := c.Attach; attach != nil {
+		e.Attach = func(ctx context.Context, s *registry.Scope, n *Node[any, any], network p2p.Network) ([]mesh.Session, error) {
+			return attach(ctx, s, &Node[S, X]{n.parts}, network)
 		}
 	}
 	if c.Ledger != nil {

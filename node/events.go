@@ -24,7 +24,7 @@ const (
 	DeepFork                                 // the peer is on a fork deeper than K: Err is a *chainsync.DeepForkError
 	OwnBlockRefused                          // the ledger's Apply refuses what its Check and Body have made; Peer is this node
 	Pruned                                   // the peer no longer stores the blocks that we need: Err wraps ErrPruned
-	EngineWarning                            // the consensus engine needs the operator's attention; Peer is empty
+	EngineWarning                            // the consensus engine or Config.Attach needs the operator's attention; Peer is empty
 	ForkAbandoned                            // the stake on the peer's fork could not be computed; the node tries again
 )
 
@@ -60,6 +60,9 @@ func (e PeerEvent) String() string {
 
 // Level is how much the event matters in a log: what peers do at any time is detail.
 func (e PeerEvent) Level() slog.Level {
+	if e.Kind == EngineWarning && contained(e.Err) != nil { // a log must show the stack of a panic by default
+		return slog.LevelError
+	}
 	switch e.Kind {
 	case Violated, Equivocated, StoreLost:
 		return slog.LevelError

@@ -30,13 +30,14 @@ const (
 	UpgradeNeeded    Kind = "upgrade_needed"    // the chain has scheduled an upgrade that this program lacks
 
 	CertificateExpiring Kind = "certificate_expiring" // a Praos validator will soon be unable to make blocks
+	AttachmentFailed    Kind = "attachment_failed"    // the program's own tasks or sessions have recently failed
 )
 
 // Kinds returns the kinds that a node reports, with causes before their symptoms.
 func Kinds() []Kind {
 	return []Kind{
-		Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongEra, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting, Weakened, PeerLimit,
-		Unseated, AbsentValidators, Unreachable, ValidatorChurn, UpgradeNeeded, CertificateExpiring,
+		Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongEra, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting,
+		AttachmentFailed, Weakened, PeerLimit, Unseated, AbsentValidators, Unreachable, ValidatorChurn, UpgradeNeeded, CertificateExpiring,
 	}
 }
 

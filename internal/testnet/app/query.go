@@ -18,7 +18,7 @@ func (n *Node) Status(tx *stm.Tx) api.Status {
 	v.Height, v.Slot, v.Tip, v.Root = uint64(tip.BlockNo), uint64(tip.Point.Slot), tip.Point.Hash, n.states.root(tx)
 	v.Peers, v.Rollbacks, v.Violations, v.Forged = len(c.Peers(tx)), c.Rollbacks(tx), len(c.Violations(tx)), c.Forged(tx)
 	v.Mempool, v.Stall = api.Mempool{Count: pool.Count, Bytes: pool.SizeBytes}, n.stall(tx)
-	v.Health = n.condition(tx)
+	v.Health, v.Attachment = n.condition(tx), n.attached.status(tx, c.Health())
 	v.Final, v.Oldest = uint64(c.Finalized(tx).BlockNo), uint64(n.Chain.Base(tx).BlockNo)
 	if n.rules != nil {
 		if rules := n.rules(tx); rules != nil {

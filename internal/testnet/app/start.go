@@ -122,6 +122,7 @@ func (l *Listening) Start(ctx context.Context, links Links) (*Node, error) {
 	n.rules, n.forks = l.engine.Rules, l.engine.Forks
 	n.finality = l.engine.Finality
 	n.proposers = l.proposers
+	n.attached = l.attached
 	n.Scores = l.peers
 	n.startedAt, err = stm.Query(ctx, n.Core.Tip)
 	return n, err

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/signing"
+	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -122,7 +124,7 @@ func (p *program) signerDomains(genesis chain.Hash) (allow, exclusive func(sign.
 	}
 	allow = func(d sign.Domain) bool {
 		_, unknown := p.app.Protocols.Lookup(d.Kind) // it may be a variant
-		return d.Genesis == genesis && (unknown == nil || slices.Contains(kinds, d.Kind))
+		return d.Genesis == genesis && (unknown == nil || slices.Contains(kinds, d.Kind) || strings.HasPrefix(d.Kind, app.ProgramKinds))
 	}
 	return allow, func(d sign.Domain) bool { return !slices.Contains(unpunishable, d.Kind) }
 }

@@ -37,6 +37,8 @@ func TestSignerSignsOnlyForItsNode(t *testing.T) {
 	require.NoError(t, err)
 	signs := func(d sign.Domain) bool { _, err := d.SignContext(ctx, n.Keys.Leader, nil); return err == nil }
 	require.Eventually(t, func() bool { return signs(sign.Domain{Kind: "member", Genesis: n.Genesis.Hash()}) }, time.Minute, 10*time.Millisecond)
+	require.True(t, signs(sign.Domain{Kind: "app/checkpoint", Genesis: n.Genesis.Hash()}))
+	require.False(t, signs(sign.Domain{Kind: "app/checkpoint"}))
 	require.False(t, signs(sign.Domain{Kind: "member"}))
 	require.False(t, signs(sign.Domain{Kind: "kvledger/tx", Genesis: n.Genesis.Hash()}))
 

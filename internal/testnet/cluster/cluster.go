@@ -116,7 +116,7 @@ func (c *Cluster) launch(tx *stm.Tx, i int) Launch {
 func (c *Cluster) ended(tx *stm.Tx, i int, exit Exit) {
 	m, n := c.members[i].Get(tx), c.Node(tx, i)
 	n.State, n.Exit, n.URL, n.Peers, n.PID, n.Stall = Failed, exit, "", 0, 0, ""
-	n.Health = health.Condition{}
+	n.Health, n.Attachment.Failure = health.Condition{}, ""
 	if m.killed {
 		n.State = Stopped
 	}
@@ -143,7 +143,9 @@ func (c *Cluster) Len() int { return len(c.members) }
 func (c *Cluster) Node(tx *stm.Tx, i int) Node {
 	m := c.members[i].Get(tx)
 	if h := m.instance.Handle; h != nil {
+		earlier := m.Attachment.Panic // a restart must not hide it
 		m.Status = h.Status(tx)
+		m.Attachment.Panic = cmp.Or(earlier, m.Attachment.Panic)
 	}
 	m.URL = c.URL(tx, i)
 	return m.Node

@@ -68,6 +68,7 @@ func TestAForkIsToldFromALagAtAnyDistance(t *testing.T) {
 		{fakeNode{height: 50, conditions: []health.Condition{{Kind: health.Forked}}}, "Forked", nil},
 		{fakeNode{height: 9000, conditions: []health.Condition{{Kind: health.DiskFull, Warning: true}}}, "Running, with warnings", nil},
 		{fakeNode{height: 9000, conditions: []health.Condition{{Kind: health.DiskFull, Warning: true}, {Kind: health.UpgradeNeeded, Warning: true}}}, "Upgrade needed", nil},
+		{fakeNode{height: 9000, conditions: []health.Condition{{Kind: health.AttachmentFailed, Warning: true}}}, "Attachment failed", nil},
 		{fakeNode{height: 9000, forkAt: 8999}, "Forked into 2 chains", new(uint64(8999))},
 		{fakeNode{height: 700, forkAt: 123}, "Forked into 2 chains", new(uint64(123))},
 		{fakeNode{height: 700, forkAt: 12}, "Forked into 2 chains", nil},

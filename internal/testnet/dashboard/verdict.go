@@ -44,6 +44,8 @@ func judge(nodes []nodeState) verdict {
 		return verdict{fmt.Sprintf("%d of %d not ready", unready+len(nodes)-len(live), len(nodes)), "warn"}
 	case reporting(func(c health.Condition) bool { return c.Kind == health.Starting }) > 0:
 		return verdict{"Starting", "quiet"}
+	case reporting(func(c health.Condition) bool { return c.Kind == health.AttachmentFailed }) > 0:
+		return verdict{"Attachment failed", "warn"}
 	case reporting(func(c health.Condition) bool { return c.Kind == health.AbsentValidators }) > 0:
 		return verdict{"Validators absent", "warn"}
 	case reporting(func(c health.Condition) bool { return c.Kind == health.UpgradeNeeded }) > 0:

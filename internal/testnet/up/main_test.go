@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/internal/testnet/cli"
 	"github.com/synodkit/synod/internal/testnet/cointest"
+	"github.com/synodkit/synod/internal/testnet/up"
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
@@ -14,6 +15,9 @@ import (
 const childMark = "SYNOD_TESTNET_CHILD"
 
 func TestMain(m *testing.M) {
+	if bug := os.Getenv(up.AttachedBug); bug != "" {
+		cli.Main(up.AttachedApp(bug))
+	}
 	if os.Getenv(childMark) != "" {
 		cli.Main(cointest.App())
 	}

@@ -46,7 +46,7 @@ func switchingForks(reports []report, goal uint64) bool {
 func (n *network) report(ctx context.Context, i int) (r report, err error) {
 	h, err := stm.Query(ctx, func(tx *stm.Tx) cluster.Handle {
 		v := n.Node(tx, i)
-		r = report{name: v.Name, final: v.Final, rollbacks: v.Rollbacks, violations: n.cluster.Violations(tx, i)}
+		r = report{name: v.Name, final: v.Final, rollbacks: v.Rollbacks, violations: n.cluster.Violations(tx, i), attachment: v.Attachment}
 		return n.cluster.Handle(tx, i)
 	})
 	for more := h != nil; more && err == nil; {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/cluster"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -54,7 +55,9 @@ func simulate(user context.Context, a *app.App, o Options, stdout io.Writer) err
 				return err
 			}
 			r.simulation = cluster.NewSimulation(ctx, len(r.home.Nodes))
-			r.driver = r.simulation.Driver(a, r.home, app.Config{Consensus: r.protocol.Name, Tuning: o.Tuning, Standby: true})
+			r.driver = r.simulation.Driver(a, r.home, app.Config{
+				Consensus: r.protocol.Name, Tuning: o.Tuning, Standby: true, Trace: node.Tracers{Peer: r.showPanic},
+			})
 			return r.run(ctx, user)
 		})
 		if err == nil {

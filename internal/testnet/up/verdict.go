@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/load"
 )
 
@@ -18,6 +19,7 @@ type report struct {
 	final      uint64
 	rollbacks  uint64
 	violations []string // what it recorded against others
+	attachment api.Attachment
 }
 
 func (r report) height() uint64 { return uint64(len(r.hashes)) }
@@ -105,6 +107,7 @@ func judge(reports []report, end ending) (summary, error) {
 		reasons = append(reasons, fork, unfinalized(reports, end.final), recorded(reports))
 		reasons = append(reasons, end.unready...)
 	}
+	reasons = append(reasons, failedAttachments(reports)...)
 	reasons = append(reasons, toothless(&s, end)...)
 	if end.traded != nil {
 		reasons = append(reasons, unkept(&s, *end.traded, end.until > 0)...)

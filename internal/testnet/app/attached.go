@@ -1,0 +1,47 @@
+package app
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/stm"
+)
+
+// attached is what surrounds the ledger's node.Config.Attach in one run of a node.
+type attached struct {
+	routes   mountPoint
+	panicked stm.Var[string] // the first panic, without its stack
+}
+
+// AttachmentPanicked reports whether an event tells of a panic in what node.Config.Attach has started.
+func AttachmentPanicked(e node.PeerEvent) bool {
+	return e.Kind == node.EngineWarning && e.Level() == slog.LevelError
+}
+
+// observe remembers a panic, which the node's health forgets after a minute.
+func (a *attached) observe(ctx context.Context, e node.PeerEvent) {
+	if AttachmentPanicked(e) && a.panicked.Load(ctx) == "" {
+		line, _, _ := strings.Cut(e.Err.Error(), "\n")
+		a.panicked.Store(ctx, line)
+	}
+}
+
+func (a *attached) status(tx *stm.Tx, monitor *health.Monitor) api.Attachment {
+	warning, _ := monitor.Get(tx, health.AttachmentFailed)
+	return api.Attachment{Failure: warning.Cause, Panic: a.panicked.Get(tx)}
+}
+
+func (t typed[S, X]) attaches() bool { return t.base.Attach != nil }
+
+// AppRoutes returns the handler for the paths below /app/, or nil if the ledger has no node.Config.Attach.
+func (p *Prepared) AppRoutes() http.Handler {
+	if !p.ledger.attaches() {
+		return nil
+	}
+	return &p.attached.routes
+}

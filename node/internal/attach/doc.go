@@ -1,0 +1,22 @@
+// Package attach runs node.Config.Attach, so that nothing in it can stop consensus. Every validator runs
+// the same code, so one bad query or block would otherwise stop them all.
+//
+// Each call gets a scope, a network and a mesh.Run of its own. That network is a part of the node's. It has
+// the streams of the attached protocols, and can neither ban, disconnect nor retain a peer.
+// docs/attach.md has the rules as a user sees them.
+//
+// # Concurrency
+//
+// The node runs [Attachment.Run] on one task, and accepts from [Attachment.Without] on another. The
+// second never waits for the first. A call of Attach begins only after the scope of the previous has ended.
+//
+// # Errors
+//
+// Run returns only the error of its context. Failures go to the health monitor and to Config.Failed.
+//
+// # Limits
+//
+// There are at most 16 attached streams with a peer in each direction. The processors, the memory and the
+// disk are shared with the node. Go cannot end a task that ignores its context, so such a task prevents
+// the next call of Attach, and delays the node's end.
+package attach

@@ -1,0 +1,143 @@
+package attach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/account"
+	"github.com/synodkit/synod/p2p/mesh"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+const (
+	firstPauseMax = 2 * time.Second // before the second call of Attach; a pause is at least half of its limit
+	pauseMax      = time.Minute
+	probation     = time.Minute // that a call must last without failure, until the warning ends
+)
+
+// Config is what an attachment needs of its node. Every field is required.
+type Config struct {
+	Attach func(ctx context.Context, s *registry.Scope, network p2p.Network) ([]mesh.Session, error)
+
+	Network  mesh.Network // lists only the nodes of this chain, so that no session is opened with a client
+	Reserved []string     // the IDs of the node's own protocols
+
+	Banned           func(*stm.Tx, p2p.PeerID) bool
+	Essential, Light func(context.Context, p2p.PeerID) bool // as in p2p.Conn
+
+	// Accounts must not be the node's, where a slow reply would delay the peer's blocks and votes.
+	Accounts *account.Accounts
+	// LimitUpload is that of the node's accounts, so that one cap covers all sessions.
+	LimitUpload func(context.Context, p2p.Stream, p2p.PeerID) p2p.Stream
+
+	Health *health.Monitor
+	// Failed gets the error that ends a call of Attach, with the stack of a panic.
+	Failed func(context.Context, error)
+	// Violated, ReplyFailed and Ended get what concerns only one session.
+	Violated           func(context.Context, *p2p.Violation)
+	ReplyFailed, Ended func(context.Context, mesh.Failed)
+}
+
+// Attachment is the part of one node that runs Config.Attach.
+type Attachment struct {
+	cfg     Config
+	current stm.Var[*network] // nil between two calls
+}
+
+// New returns an attachment that is not running yet.
+func New(c Config) *Attachment { return &Attachment{cfg: c} }
+
+// Run calls Config.Attach, and again after each failure, until ctx ends.
+func (a *Attachment) Run(ctx context.Context) error {
+	pause := mesh.Backoff{Min: firstPauseMax, Max: pauseMax}
+	for {
+		began := env.Now(ctx)
+		a.call(ctx)
+		pause.Lasted(env.Now(ctx).Sub(began))
+		if err := env.Sleep(ctx, pause.Next(ctx)); err != nil {
+			return err
+		}
+	}
+}
+
+// call runs Config.Attach once, until its scope has ended.
+func (a *Attachment) call(node context.Context) {
+	running, cancel := env.WithCancelCause(node)
+	defer cancel(nil)
+	abort := func(err error) { cancel(&registry.AbortedError{Failure: err}) }
+
+	var reported error
+	err := registry.Run(running, func(ctx context.Context, s *registry.Scope) error {
+		n := newNetwork(&a.cfg)
+		a.current.Store(ctx, n)
+		returned := stm.NewVar(false).Label("attach.returned")
+		s.Go("Attach", func(ctx context.Context) error { // not in the body, whose panic Run would pass on
+			sessions, err := a.cfg.Attach(ctx, s, n)
+			if err != nil {
+				return err
+			}
+			returned.Store(ctx, true)
+			return a.runSessions(ctx, n, sessions, abort)
+		})
+		a.watch(ctx, returned)
+
+		// The scope is cancelled. A task that hangs delays its end, so nothing here may wait for that.
+		a.current.Store(ctx, nil)
+		n.streams.close()
+		if node.Err() == nil {
+			reported = failureOf(ctx)
+			a.report(ctx, reported)
+		}
+		return nil
+	}, registry.WithName("attached"))
+
+	if Crashed(err) && !Crashed(reported) { // a task or a release has panicked while the scope was closing
+		a.report(node, err)
+	}
+}
+
+// watch returns when ctx ends. Until then it ends the warning of an earlier call, or reports that this one hangs.
+func (a *Attachment) watch(ctx context.Context, returned *stm.Var[bool]) {
+	for env.Sleep(ctx, probation) == nil {
+		if returned.Load(ctx) {
+			a.cfg.Health.Resolve(ctx, health.AttachmentFailed)
+			continue
+		}
+		a.cfg.Health.Report(ctx, health.Condition{
+			Kind: health.AttachmentFailed, Warning: true,
+			Cause:  fmt.Sprintf("Config.Attach has not returned within %v, so its sessions do not run", probation),
+			Remedy: "let it start its long work as tasks of its scope, and return",
+		})
+	}
+}
+
+func (a *Attachment) report(ctx context.Context, failure error) {
+	err := fmt.Errorf("the tasks and sessions of Config.Attach have failed: %w", failure)
+	a.cfg.Failed(ctx, err)
+	withoutStack, _, _ := strings.Cut(err.Error(), "\n")
+	a.cfg.Health.Report(ctx, health.Condition{
+		Kind: health.AttachmentFailed, Warning: true, Cause: withoutStack,
+		Remedy: "the node starts them again once they have all ended; if the warning stays, repair the program",
+	})
+}
+
+// failureOf returns why the context of a scope has ended.
+func failureOf(ctx context.Context) error {
+	cause := context.Cause(ctx)
+	if aborted, ok := cause.(*registry.AbortedError); ok {
+		return aborted.Failure
+	}
+	return cause
+}
+
+// Crashed reports whether err tells of a panic or a Goexit.
+func Crashed(err error) bool {
+	return errors.As(err, new(*registry.PanicError)) || errors.Is(err, registry.ErrGoexit)
+}
