@@ -31,31 +31,20 @@ func StoredEra(st store.Store) (uint64, error) {
 	return era, err
 }
 
-// NextEra returns the default of RecoverConfig.Era for a copy of a store: the era after the copy's.
-// It returns 0 if the copy is in era 0 and does not run Traits.StrictFrom, since older programs may
-// then be among the members.
+// NextEra returns the era after that of a copy of a store, or 0 if the protocol has no eras. It is the least
+// RecoverConfig.Era for that copy, and is unused only if the network has not been restarted since.
 func NextEra(p Protocol, st store.Store) (uint64, error) {
 	name, traits := p.Describe()
 	if traits.StrictFrom == 0 {
 		return 0, nil
 	}
 	space := records.Space{Store: st, Protocol: name}
-	var versions storedVersions
 	var era storedEra
-	tip, decided, err := decisions.ReadTip(st, space.Key(records.Tip))
-	err = errors.Join(err, readRecord(st, space.Key(records.Versions), &versions), readRecord(st, space.Key(records.Era), &era))
-	if err != nil {
+	tip, _, err := decisions.ReadTip(st, space.Key(records.Tip))
+	if err = errors.Join(err, readRecord(st, space.Key(records.Era), &era)); err != nil {
 		return 0, err
 	}
-	version := versions.Running
-	if !decided { // a founder that has not met the others yet
-		version = versions.Ready
-	}
-	used := max(era.Used, wire.Era(tip.Epoch))
-	if used == 0 && !traits.strictIn(version) {
-		return 0, nil
-	}
-	return used + 1, nil
+	return max(era.Used, wire.Era(tip.Epoch)) + 1, nil
 }
 
 // chooseEra returns the era that a recovery begins, or 0.
@@ -70,16 +59,15 @@ func (c RecoverConfig) chooseEra(p Protocol) (uint64, error) {
 		return 0, nil
 	}
 	least, err := NextEra(p, c.Store)
-	era := max(c.Era, least)
 	switch {
 	case err != nil:
 		return 0, err
-	case c.Era > 0 && c.Era < least:
+	case c.Era < least:
 		return 0, fmt.Errorf("%w: got %d, and the copy is of era %d", ErrEra, c.Era, least-1)
-	case era > wire.EraMax:
-		return 0, fmt.Errorf("%w: got %d, limit is %d", ErrEra, era, wire.EraMax)
+	case c.Era > wire.EraMax:
+		return 0, fmt.Errorf("%w: got %d, limit is %d", ErrEra, c.Era, wire.EraMax)
 	}
-	return era, nil
+	return c.Era, nil
 }
 
 // beginEra makes the next replica on a store run in an era.

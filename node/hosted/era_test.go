@@ -76,12 +76,11 @@ func TestSignaturesForLostHeightsDoNotCount(t *testing.T) {
 		rules  uint32
 		height chain.BlockNo // of the backup
 		eras   []uint64
-		counts bool
 	}{
-		{rules: 2, height: 2, eras: []uint64{0, 2}},
-		{rules: 2, height: 0, eras: []uint64{0, 270101}},
+		{rules: 2, height: 2, eras: []uint64{1, 2}},
+		{rules: 2, height: 0, eras: []uint64{1, 270101}},
 		{rules: 1, height: 2, eras: []uint64{1}},
-		{rules: 1, height: 2, eras: []uint64{0}, counts: true},
+		{rules: 0, height: 2, eras: []uint64{1}},
 	} {
 		simulate(t, "tendermint", func(c *cluster) {
 			c.slots(time.Second, 1000)
@@ -107,10 +106,10 @@ func TestSignaturesForLostHeightsDoNotCount(t *testing.T) {
 				c.restartInEra(backup, era)
 				for _, old := range lost {
 					_, err := engine.Finality.Verifier.Verify(light.GenesisTrust(c.Genesis), old)
-					c.Equal(test.counts, err == nil, "as the target of a state sync: %v", err)
+					c.Error(err, "as the target of a state sync")
 				}
 				for _, old := range lost {
-					c.Equal(test.counts, c.convicts(engine, old, sixth()))
+					c.False(c.convicts(engine, old, sixth()))
 				}
 				lost = append(lost, sixth())
 			}
@@ -145,7 +144,7 @@ func TestChainGoesOnThroughASwitchAndTwoRestores(t *testing.T) {
 		}
 		changeStake(1)
 		backup := c.Checkpoint(0)
-		for _, era := range []uint64{0, 2} {
+		for _, era := range []uint64{1, 2} {
 			c.decideMore(2, 0)
 			c.restartInEra(backup, era)
 		}

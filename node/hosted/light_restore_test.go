@@ -48,7 +48,7 @@ func TestLightClientRefusesLostBlocks(t *testing.T) {
 		c.Reach(2, 0)
 		backup := c.Checkpoint(0)
 		lost := c.certificatesUpTo(12)
-		c.restartInEra(backup, 0)
+		c.restartInEra(backup, 1)
 		restored := c.certificatesUpTo(12)
 		verify := func(trust light.Trust, source light.Source, height chain.BlockNo, want error) light.Trust {
 			client := c.lightClient(light.Config{Source: source, Trust: &trust})

@@ -95,8 +95,8 @@ func TestDifferentCheckpointsAreNamed(t *testing.T) {
 		older := c.oldBackup(0, 1, 2, 3)
 		newer := c.Checkpoint(0)
 		c.Crash(0, 1, 2, 3)
-		c.beginEra(older, 0, 0, 1)
-		c.beginEra(newer, 0, 2, 3)
+		c.beginEra(older, 1, 0, 1)
+		c.beginEra(newer, 1, 2, 3)
 		for i := range validators {
 			c.Regexp("checkpoint of block .* checkpoint of block", c.awaitWrongEra(i, true).Cause)
 		}

@@ -17,9 +17,11 @@ func (c *cluster) restore(i int, checkpoint []byte, unsafe bool) error {
 	if isGadget(c.name) {
 		p = grandpa.Protocol()
 	}
-	return c.Rejoin(i, checkpoint, recovery.Config{
-		Genesis: c.Genesis, Key: key(i), Protocol: p, Stopped: env.Now(c.Ctx), ClockSkew: 1, Unsafe: unsafe,
-	})
+	cfg := recovery.Config{Genesis: c.Genesis, Key: key(i), Protocol: p, Stopped: env.Now(c.Ctx), ClockSkew: 1, Unsafe: unsafe}
+	if unsafe {
+		cfg.Era = 1
+	}
+	return c.Rejoin(i, checkpoint, cfg)
 }
 
 func TestFinalityResumesFromOneCheckpoint(t *testing.T) {

@@ -30,23 +30,17 @@ func (c Config) chooseEra(ctx context.Context, st store.Store, p host.Protocol) 
 	if err != nil {
 		return 0, err
 	}
-	// A next of 0 says that older programs may be among the members. They cannot follow an era, so none
-	// begins by default unless this node has already run in one.
-	nextIsUsed := used > 0 && next <= used
-	// Without a current guard file, nothing rules out an earlier restore. A follower has no such file,
-	// and signs nothing.
-	nextMayBeUsed := next > 0 && !known && !c.Follower
 	switch {
 	case c.Era > used:
 		return c.Era, nil
-	case c.Era > 0 || (c.RequireEra && nextIsUsed):
+	case c.Era > 0 || next <= used:
 		return 0, fmt.Errorf("%w: this node has already run in era %d; %s", host.ErrEra, used, eraAdvice)
-	case c.RequireEra && nextMayBeUsed:
-		return 0, fmt.Errorf("%w: the file %q is missing, unused or from a backup, so nothing says whether era %d has been used; %s",
-			host.ErrEra, c.GuardFile, next, eraAdvice)
-	case nextIsUsed:
-		// All nodes choose the same only if all still have their guard files. RequireEra does not rely on that.
-		return used + 1, nil
+	case known || c.Follower: // a follower has no guard file, and signs nothing
+		return next, nil
+	case c.GuardFile == "":
+		return 0, fmt.Errorf("%w: without Config.GuardFile nothing says whether era %d has been used, so set Config.Era; %s",
+			host.ErrEra, next, eraAdvice)
 	}
-	return next, nil
+	return 0, fmt.Errorf("%w: the file %q is missing, unused or from a backup, so nothing says whether era %d has been used; %s",
+		host.ErrEra, c.GuardFile, next, eraAdvice)
 }

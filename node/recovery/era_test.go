@@ -27,34 +27,38 @@ func TestChoiceOfEra(t *testing.T) {
 			return era
 		}
 		for _, test := range []struct {
-			file, copied            string
-			given, want, ifRequired uint64
+			file, copied string
+			given, want  uint64
+			follower     bool
 		}{
-			{file: "7\n", want: 1, ifRequired: 1},
-			{want: 1, ifRequired: refused},
-			{file: "0\n", want: 1, ifRequired: refused},
-			{file: "7\n", copied: "7\n", want: 1, ifRequired: refused},
-			{file: "9\n", copied: "7\n", want: 1, ifRequired: 1},
-			{file: "7\nera 3\n", want: 4, ifRequired: refused},
-			{file: "7\nera 3\n", given: 3, want: refused, ifRequired: refused},
-			{file: "7\nera 3\n", given: 9, want: 9, ifRequired: 9},
-			{given: 1, want: 1, ifRequired: 1},
-			{given: 1 << 24, want: refused, ifRequired: refused},
+			{file: "7\n", want: 1},
+			{want: refused},
+			{follower: true, want: 1},
+			{file: "0\n", want: refused},
+			{file: "7\n", copied: "7\n", want: refused},
+			{file: "9\n", copied: "7\n", want: 1},
+			{file: "7\nera 3\n", want: refused},
+			{file: "7\nera 3\n", given: 3, want: refused},
+			{file: "7\nera 3\n", given: 9, want: 9},
+			{given: 1, want: 1},
+			{given: 1 << 24, want: refused},
 		} {
-			for i, want := range []uint64{test.want, test.ifRequired} {
-				files := process.MemoryFiles{"guard": []byte(test.file), "guard.backup": []byte(test.copied)}
-				if test.file == "" {
-					clear(files)
-				}
-				cfg := c.configOf(0, true)
-				cfg.GuardFile = "guard"
-				cfg.Era = test.given
-				cfg.RequireEra = i == 1
-				for range 2 {
-					require.Equal(c, want, rejoin(files.Mount(c.Ctx), cfg), "%+v, required: %t", test, cfg.RequireEra)
-				}
+			files := process.MemoryFiles{"guard": []byte(test.file), "guard.backup": []byte(test.copied)}
+			if test.file == "" {
+				clear(files)
+			}
+			cfg := c.configOf(0, true)
+			cfg.GuardFile = "guard"
+			cfg.Era = test.given
+			cfg.Follower = test.follower
+			for range 2 {
+				require.Equal(c, test.want, rejoin(files.Mount(c.Ctx), cfg), "%+v", test)
 			}
 		}
+
+		unguarded := c.configOf(0, true)
+		unguarded.Era = 0
+		require.EqualValues(c, refused, rejoin(c.Ctx, unguarded))
 
 		// An era is used from the first start on, even if nothing is decided in it.
 		saved := c.Checkpoint(0)
@@ -63,13 +67,13 @@ func TestChoiceOfEra(t *testing.T) {
 		c.Must(c.Rejoin(0, saved, cfg))
 		c.Start(0)
 		c.Sleep(time.Second)
-		require.EqualValues(c, 2, rejoin(c.Ctx, cfg))
-		cfg.Era = 1
 		require.EqualValues(c, refused, rejoin(c.Ctx, cfg))
+		cfg.Era = 2
+		require.EqualValues(c, 2, rejoin(c.Ctx, cfg))
 
 		st := restoredCopy(c.Ctx, t, c.At[0].Store)
 		for range 2 {
-			_, err := host.Recover(c.Ctx, c.protocol, host.RecoverConfig{Store: st, Self: "any", Restart: true})
+			_, err := host.Recover(c.Ctx, c.protocol, host.RecoverConfig{Store: st, Self: "any", Restart: true, Era: 2})
 			c.Must(err)
 		}
 		era, err := host.StoredEra(st)

@@ -89,7 +89,11 @@ func (c *foreignCluster) engine(h hosted.Config) (*node.Engine, error) {
 }
 
 func (c *foreignCluster) configOf(i int, unsafe bool) recovery.Config {
-	return recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Protocol: c.protocol, Stopped: env.Now(c.Ctx), ClockSkew: 1, Unsafe: unsafe}
+	cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Protocol: c.protocol, Stopped: env.Now(c.Ctx), ClockSkew: 1, Unsafe: unsafe}
+	if unsafe {
+		cfg.Era = 1
+	}
+	return cfg
 }
 
 func (c *foreignCluster) finalize(blocks chain.BlockNo, who ...int) {

@@ -27,7 +27,7 @@ func (c Config) saveOrigin(ctx context.Context, st store.Store, p host.Protocol)
 	}
 	next := origin.Origin{Era: before.Era, Height: uint64(final.BlockNo), Hash: cmp.Or(final.Point.Hash, stored.Genesis)}
 	switch {
-	case traits.Log && (c.Era > 0 || c.LogEra):
+	case traits.Log && (c.Era > 0 || !c.KeepEra):
 		if next != before { // or else Rejoin is being repeated
 			next.Era++
 		}

@@ -18,7 +18,6 @@ func TestEraThatNeverRanCanBeCorrected(t *testing.T) {
 		rejoin := func(files process.MemoryFiles, era uint64) error {
 			cfg := c.configOf(0, true)
 			cfg.GuardFile = "guard"
-			cfg.RequireEra = true
 			cfg.Era = era
 			return recovery.Rejoin(files.Mount(c.Ctx), restoredCopy(c.Ctx, t, c.At[0].Store), cfg)
 		}
@@ -33,17 +32,17 @@ func TestEraThatNeverRanCanBeCorrected(t *testing.T) {
 	})
 }
 
-func TestLogBeginsAnEraOnlyOnRequest(t *testing.T) {
+func TestLogBeginsAnEraUnlessItsSourceGoesOn(t *testing.T) {
 	simulateForeign(t, raft.Protocol(), func(c *foreignCluster) {
 		for _, test := range []struct {
 			before, given, want uint64
-			byDefault           bool
-		}{{}, {given: 5, want: 5}, {byDefault: true, want: 1}, {before: 5, byDefault: true, want: 6}, {before: 5, given: 2, want: 6}} {
+			keep                bool
+		}{{want: 1}, {keep: true}, {given: 5, keep: true, want: 5}, {before: 5, want: 6}, {before: 5, keep: true, want: 5}, {before: 5, given: 2, want: 6}} {
 			st := restoredCopy(c.Ctx, t, c.At[0].Store)
 			c.Must(origin.Origin{Era: test.before}.Save(c.Ctx, st))
 			cfg := c.configOf(0, true)
 			cfg.Era = test.given
-			cfg.LogEra = test.byDefault
+			cfg.KeepEra = test.keep
 			c.Must(recovery.Rejoin(c.Ctx, st, cfg))
 			got, err := origin.Load(st)
 			c.Must(err)

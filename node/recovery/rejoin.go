@@ -53,21 +53,19 @@ type Config struct {
 
 	// Era is what an Unsafe restart begins, so that nothing signed for the lost heights counts: see
 	// host.RecoverConfig.Era. Give all nodes the same one, above that of every earlier restart. Rejoin
-	// returns host.ErrEra for one that the checkpoint or GuardFile shows to be used. The default is the
-	// first that neither does, so it is right only at the first restart since the checkpoint, or if all
-	// validators still have their GuardFile.
+	// returns host.ErrEra for one that the checkpoint or GuardFile shows to be used.
 	//
-	// A node that has begun an era refuses the peers of any other history. A log protocol signs no era,
-	// and begins one only with Era or LogEra. It raises Era above the checkpoint's if need be.
+	// Without Era, a validator begins the era after the checkpoint's if its GuardFile shows that this is
+	// the first restart since the checkpoint, and otherwise gets host.ErrEra. A Follower always begins that era.
+	//
+	// A node that has begun an era refuses the peers of any other history. A log protocol signs no era, so
+	// it needs none to be given, and raises Era above the checkpoint's if need be.
 	// Any other protocol without eras ignores it.
 	Era uint64
 
-	// LogEra makes the Unsafe restart of a log protocol begin the era after the checkpoint's, if Era is 0.
-	LogEra bool
-
-	// RequireEra makes Rejoin return host.ErrEra instead of using that default, unless a validator's
-	// GuardFile shows that this is the first restart since the checkpoint.
-	RequireEra bool
+	// KeepEra makes the Unsafe restart of a log protocol begin no era, if Era is 0. Set it only if the
+	// checkpoint's member goes on with its own store, so that no block is lost.
+	KeepEra bool
 }
 
 func (c Config) latestClock() time.Time { return c.Stopped.Add(cmp.Or(c.ClockSkew, 5*time.Second)) }

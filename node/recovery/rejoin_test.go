@@ -111,7 +111,7 @@ func TestAllMembersRestartFromOneCheckpoint(t *testing.T) {
 		grow(c, time.Second, c.All()...)
 		c.Stop(c.All()...)
 		for i, m := range c.At {
-			cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Stopped: env.Now(c.Ctx), Unsafe: true}
+			cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Stopped: env.Now(c.Ctx), Unsafe: true, Era: 1}
 			require.NoError(c, c.Rejoin(i, backup, cfg))
 			if protocol, _ := node.StoredConsensus(m.Store, c.Genesis); protocol == "tendermint" {
 				decided, err := host.ForgetUndecided(c.Ctx, tendermint.Protocol(), m.Store)
@@ -174,7 +174,7 @@ func TestFollowerForgetsTheUndecidedVotesOfABackup(t *testing.T) {
 		backup := c.Checkpoint(0)
 		c.Stop(0, 1, members)
 		for i, m := range c.At {
-			cfg := recovery.Config{Genesis: c.Genesis, Key: m.Key, Stopped: env.Now(c.Ctx), Unsafe: true, Follower: i == members}
+			cfg := recovery.Config{Genesis: c.Genesis, Key: m.Key, Stopped: env.Now(c.Ctx), Unsafe: true, Era: 1, Follower: i == members}
 			require.NoError(c, c.Rejoin(i, backup, cfg))
 		}
 		c.Start(c.All()...)
@@ -202,7 +202,7 @@ func TestAllMembersRestartFromACheckpointInsideADecision(t *testing.T) {
 				height, backup := c.Height(0), c.Checkpoint(0)
 				c.Stop(c.All()...)
 				for i := range members {
-					cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Protocol: p, Stopped: env.Now(c.Ctx), Unsafe: true}
+					cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Protocol: p, Stopped: env.Now(c.Ctx), Unsafe: true, Era: 1}
 					require.NoError(c, c.Rejoin(i, backup, cfg))
 				}
 				c.Start(0)
@@ -230,7 +230,7 @@ func TestAllMembersRestartFromAProofWithLaterVotes(t *testing.T) {
 				backup := c.Checkpoint(0)
 				c.Stop(c.Except(members)...)
 				for i := range members {
-					cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Protocol: variant.Protocol(), Stopped: env.Now(c.Ctx), Unsafe: true}
+					cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Protocol: variant.Protocol(), Stopped: env.Now(c.Ctx), Unsafe: true, Era: 1}
 					require.NoError(c, c.Rejoin(i, backup, cfg))
 				}
 				c.Start(0, 1) // no quorum: a restart must keep what the restore has written

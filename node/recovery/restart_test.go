@@ -116,7 +116,7 @@ func TestAllMembersRestartFromInsideACommitOfSeveralBlocks(t *testing.T) {
 
 					c.Stop(validators...)
 					for i := range members + 1 {
-						cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Protocol: p, Stopped: env.Now(c.Ctx), Unsafe: true, Follower: i == members}
+						cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Protocol: p, Stopped: env.Now(c.Ctx), Unsafe: true, Era: 1, Follower: i == members}
 						require.NoError(c, c.Rejoin(i, backup, cfg))
 					}
 					c.Start(0, 1) // no quorum: a restart must keep what the restore has written

@@ -114,7 +114,7 @@ func (p *processes) backUp(i int) {
 // restore first kills an attempt that has read half of a checkpoint from a pipe.
 func (p *processes) restore(i int, all bool) {
 	file := filepath.Join(p.dir, "backup", "checkpoint")
-	source := []string{"--from", file, "--unsafe-allow-old"}
+	source := []string{"--from", file, "--unsafe-allow-old", "--era", "1"}
 	if !all {
 		file, source = filepath.Join(p.dir, "checkpoint"), []string{"--node", p.url(0), "--timeout", "3m"}
 		p.run("store", "checkpoint", "--node", p.url(0), "--out", file)

@@ -163,6 +163,9 @@ func (d *dying) Apply(ctx context.Context, b *store.Batch, durability store.Dura
 func (c *cluster) restore(i int, all bool) {
 	m := c.At[i]
 	cfg := recovery.Config{Genesis: c.Genesis, Key: m.Key, Protocol: c.entry.Protocol, Stopped: env.Now(c.Ctx), ClockSkew: 1, Unsafe: all}
+	if all {
+		cfg.Era = 1
+	}
 	checkpoint := c.backup
 	if !all {
 		c.await("a checkpoint that is new enough", func() bool {

@@ -42,7 +42,7 @@ func TestSchemasProofsAndCheckpointsRemain(t *testing.T) {
 	w, stored := writtenNetwork(t, "tendermint", (*network).storeCheckpoint)
 	n := w.nodes[0]
 	for _, n := range w.nodes {
-		run(t, current(testnet), "store", "restore", "--home", w.path(n.name), "--from", w.path("checkpoint"), "--unsafe-allow-old")
+		run(t, current(testnet), "store", "restore", "--home", w.path(n.name), "--from", w.path("checkpoint"), "--unsafe-allow-old", "--era", "1")
 	}
 	w.start(current(testnet), w.nodes...)
 	l := newLoad(w)

@@ -36,10 +36,10 @@ of another member, with blocks decided after this node stopped. --node waits for
 
 If the other members have no quorum, there is no safe way. To restart the network, stop ALL members
 and restore each from the same, newest checkpoint with --unsafe-allow-old. Later blocks are lost.
-Under a BFT protocol this begins a new era, in which nothing signed for those blocks counts. If the network
-may have been restarted since the checkpoint, give all nodes the same --era, above every earlier one.
+Under a BFT protocol this begins a new era, in which nothing signed for those blocks counts. The command asks
+for --era if the network may have been restarted since the checkpoint: give all nodes the same, above every earlier one.
 Restore the sentries and other full nodes too, since they relay only the votes of their own era.
-Restored nodes refuse peers that hold the lost blocks. Under Raft, Zab and KRaft that may need --era.
+Restored nodes refuse peers that hold the lost blocks. Under Raft, Zab and KRaft, a restore with --node needs --era for that.
 
 At any other time, a node that cannot vote needs no restore: start it with an empty db/.`
 
@@ -63,7 +63,7 @@ func (p *program) newRestore() *cobra.Command {
 	f.DurationVar(&o.skew, "clock-skew", 5*time.Second, "how far any member's clock may be ahead of this machine's")
 	f.DurationVar(&o.timeout, "timeout", 0, "with --node: how long to wait for new blocks (default: the clock skew, a minute and 30 slots)")
 	f.BoolVar(&o.unsafe, "unsafe-allow-old", false, "accept a checkpoint of any age: the node may vote twice, and decided blocks may be lost")
-	f.Uint64Var(&o.era, "era", 0, "with --unsafe-allow-old: the era to begin, the same on all nodes (default: the next one)")
+	f.Uint64Var(&o.era, "era", 0, "with --unsafe-allow-old: the era to begin, the same on all nodes (default: the next one, if this node knows it to be unused)")
 	f.BoolVar(&o.replace, "replace", false, "first move an existing store aside, to db.old-N/, or to db/.old-N/ if db is a link or a mount point that holds only the store")
 	describe := func() storeLine {
 		return storeLine{Result: "restored", outcome: "Restored the store.", place: o.dataDir()}
@@ -165,8 +165,8 @@ func (o *restoreOptions) makeRoom(ctx context.Context, n home.Node) error {
 func (o *restoreOptions) recoveryConfig(n home.Node) recovery.Config {
 	return recovery.Config{
 		Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: folder.GuardFile(o.dataDir()),
-		Unsafe: o.unsafe, Follower: o.follower, Era: o.era, RequireEra: o.app.Defaults.RequireEra,
-		LogEra: o.app.Defaults.LogEra && o.node == "", // a running node keeps its store, and so its history
+		Unsafe: o.unsafe, Follower: o.follower, Era: o.era,
+		KeepEra: o.node != "", // a running node keeps its store, and so its history
 	}
 }
 
@@ -212,23 +212,20 @@ func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.
 		err = app.RecordSlots(ctx, st, n.Genesis)
 	}
 	if err == nil && o.unsafe && (traits.StrictFrom > 0 || traits.Log) {
-		err = o.reportEra(st, traits, cfg.LogEra)
+		err = o.reportEra(st, traits, cfg.KeepEra)
 	}
 	o.last = app.ReadLastBlock(st)
 	return sum, err
 }
 
 // reportEra says what has become of the signatures for the lost blocks.
-func (o *restoreOptions) reportEra(st store.Store, traits host.Traits, logEra bool) error {
+func (o *restoreOptions) reportEra(st store.Store, traits host.Traits, keepEra bool) error {
 	begun, err := origin.Load(st)
 	switch era := begun.Era; {
 	case err != nil:
 		return err
-	case traits.Log && o.era == 0 && !logEra:
-		o.warn("without --era this protocol has no eras, so a node with its old store can stop the restored ones")
-	case era == 0:
-		o.warn("the checkpoint does not run rule version %d, so votes for the lost blocks stay valid and can get correct validators punished: "+
-			"if all nodes and light clients run this release, restore each again with --era 1; otherwise use store export", traits.StrictFrom)
+	case traits.Log && o.era == 0 && keepEra:
+		o.warn("with --node this protocol begins an era only with --era, so a node that holds later blocks than that one can stop the restored ones")
 	case o.era != era:
 		o.warn("this begins era %d: if another node names another era, or an earlier restore has used this one, restore all again with a higher --era", era)
 	}

@@ -33,10 +33,11 @@ func TestRestoresOfAllMembersReuseNoEra(t *testing.T) {
 	mustRun(t, "up", "--data-dir", dir, "--until-block", "3")
 	mustFail(t, "has already run in era 1", append(restore, "--era", "1")...)
 	mustRun(t, "up", "--data-dir", dir, "--until-block", "4") // the refusal has left the store alone
-	begins("2")
+	mustFail(t, "has already run in era 1", restore...)
+	mustRun(t, append(restore, "--era", "2")...)
 }
 
-func TestRestoreOfALogWarnsThatItBeginsNoEra(t *testing.T) {
+func TestRestoreOfALogFromAFileBeginsAnEra(t *testing.T) {
 	t.Parallel()
 	dir, folders := initFolders(t, 1, "--consensus", "raft")
 	saved := filepath.Join(t.TempDir(), "saved")
@@ -44,5 +45,5 @@ func TestRestoreOfALogWarnsThatItBeginsNoEra(t *testing.T) {
 	mustRun(t, "backup", "--home", folders[0], "--out", saved)
 	status, _, stderr := command(t.Context(), "store", "restore", "--home", saved, "--from", filepath.Join(saved, checkpointFile), "--unsafe-allow-old")
 	require.Zero(t, status, stderr)
-	require.Contains(t, stderr, "has no eras")
+	require.Contains(t, stderr, "begins era 1")
 }

@@ -96,6 +96,7 @@ func TestRecoverHookRunsOnARestoredStoreAndMayRefuse(t *testing.T) {
 
 func TestRestartNeedsAnUnusedEra(t *testing.T) {
 	withToys(t, toyWithEras(), func(n *toyNet) {
+		n.refused(n.beginEra(4, 0), host.ErrEra, "got 0, and the copy is of era 0")
 		n.NoError(n.beginEra(4, 2))
 		n.start(4)
 		n.EqualValues(2, n.status(4).Era)

@@ -94,7 +94,7 @@ func TestFinalityProtocolsResumeFromABackup(t *testing.T) {
 				}
 				backup := nodes[0].config.Store
 				for _, n := range nodes {
-					n.restore(backup, recovery.Config{Protocol: p, Stopped: env.Now(w.ctx), Unsafe: true})
+					n.restore(backup, recovery.Config{Protocol: p, Stopped: env.Now(w.ctx), Unsafe: true, Era: 1})
 					w.NoError(n.start())
 				}
 				nodes[0].finalizeNewBlocks()
@@ -103,20 +103,19 @@ func TestFinalityProtocolsResumeFromABackup(t *testing.T) {
 	}
 }
 
-// A restore of all members asks for no era, whether a guard file exists or not.
 func TestAllMembersAreRestoredTwiceFromOneBackup(t *testing.T) {
 	dir := t.TempDir()
 	simulate(t, func(w *world) {
 		p := grandpa.Protocol()
 		nodes := w.runProtocol(p)
 		backup := nodes[0].config.Store
-		for range 2 {
+		for _, era := range []uint64{1, 2} {
 			for _, n := range nodes {
 				n.stop()
 			}
 			for _, n := range nodes {
 				file := filepath.Join(dir, n.key.Public().String())
-				n.restore(backup, recovery.Config{Protocol: p, Stopped: env.Now(w.ctx), Unsafe: true, GuardFile: file})
+				n.restore(backup, recovery.Config{Protocol: p, Stopped: env.Now(w.ctx), Unsafe: true, Era: era, GuardFile: file})
 				_, err := recovery.OpenGuard(w.ctx, file, n.config.Store, n.key.Public())
 				w.NoError(err)
 				w.NoError(n.start())

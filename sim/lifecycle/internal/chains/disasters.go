@@ -140,11 +140,12 @@ func (w *network) restoreAll(ctx context.Context, r *rand.Rand) error {
 	}
 	w.forgetAbove(final)
 	w.Reach(pathRestoredAll)
+	w.era++
 	for _, m := range all {
 		if slices.Contains(late, m) {
 			continue
 		}
-		if err := w.restore(ctx, m, backup, env.Now(ctx), true); err != nil {
+		if err := w.restore(ctx, m, backup, env.Now(ctx), w.era); err != nil {
 			return trial.Violated(oracleRemedy, "restoring all members fails at %s: %v", m.name, err)
 		}
 	}

@@ -48,6 +48,7 @@ type network struct {
 	active, newest int
 	rules          rulesPlan
 	haltAt         chain.BlockNo   // as configured on all machines
+	era            uint64          // of the last restore of all members
 	hadFaulty      bool            // a node has run a release with a bug
 	accusation     error           // the first of a correct node, or what a caller has found
 	held           map[string]bool // what only one event may change at a time

@@ -56,7 +56,7 @@ func (w *network) replaceDisk(ctx context.Context, m *member) error {
 		next = env.Now(ctx).Add(w.timeFor(4))
 		var backup []byte
 		if backup, last = source.checkpoint(ctx); last == nil { // the source may crash meanwhile
-			if last = w.restore(ctx, m, backup, stopped, false); !errors.Is(last, recovery.ErrTooOld) {
+			if last = w.restore(ctx, m, backup, stopped, 0); !errors.Is(last, recovery.ErrTooOld) {
 				w.Logf(ctx, "the operator restores %s from %s: %v", m.name, source.name, last)
 				failure = last
 				return nil
@@ -71,8 +71,8 @@ func (w *network) replaceDisk(ctx context.Context, m *member) error {
 	return cmp.Or(err, ctx.Err())
 }
 
-// restore is the command "store restore" on a new disk.
-func (w *network) restore(ctx context.Context, m *member, backup []byte, stopped time.Time, all bool) error {
+// restore is the command "store restore" on a new disk. With an era, it is a restore of all members.
+func (w *network) restore(ctx context.Context, m *member, backup []byte, stopped time.Time, era uint64) error {
 	w.wipe(m)
 	m.lost = true
 	st, err := m.Disk().Open(ctx)
@@ -81,7 +81,7 @@ func (w *network) restore(ctx context.Context, m *member, backup []byte, stopped
 	}
 	cfg := recovery.Config{
 		Genesis: w.genesis, Key: m.key, Stopped: stopped, ClockSkew: clockSkew, GuardFile: home.GenerationFile,
-		Unsafe: all, LogEra: true, Follower: !w.canVote(ctx, m),
+		Unsafe: era > 0, Era: era, Follower: !w.canVote(ctx, m),
 	}
 	accept := func(string) (catalog.Entry, error) { return w.protocol.Entry, nil }
 	_, err = app.Restore(m.files.Mount(ctx), st, bytes.NewReader(backup), cfg, accept)

@@ -19,7 +19,7 @@ import (
 
 // hasOrigins reports whether a restore of all members begins an era.
 func (w *network) hasOrigins() bool {
-	return w.protocol.Traits.Log || w.protocol.Traits.StrictFrom > 0 && (!w.oldRules || w.rules.switched)
+	return w.protocol.Traits.Log || w.protocol.Traits.StrictFrom > 0
 }
 
 // passBackup waits until every node has finalized a block that no existing backup has.
@@ -65,7 +65,7 @@ func (w *network) restoreLate(ctx context.Context, r *rand.Rand, late []*member,
 		if w.canSpare(m) && r.IntN(2) == 0 {
 			m.away = true
 			m.lost = true
-		} else if err := w.restore(ctx, m, backup, env.Now(ctx), true); err != nil {
+		} else if err := w.restore(ctx, m, backup, env.Now(ctx), w.era); err != nil {
 			return trial.Violated(oracleRemedy, "the late restore of %s fails: %v", m.name, err)
 		}
 	}
@@ -112,7 +112,7 @@ func (w *network) drill(ctx context.Context, r *rand.Rand) error {
 	w.Reach(pathDrill)
 	spare := w.newMember(ctx, m.index, fmt.Sprint(m.name, "-drill-", env.Now(ctx).Unix()))
 	spare.astray = true
-	if err := w.restore(ctx, spare, backup, env.Now(ctx), true); err != nil {
+	if err := w.restore(ctx, spare, backup, env.Now(ctx), w.era+1); err != nil {
 		return trial.Violated(oracleRemedy, "the backup of %s cannot be restored: %v", m.name, err)
 	}
 	err = cmp.Or(w.start(ctx, spare), w.sleep(ctx, 10))
