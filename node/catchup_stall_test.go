@@ -139,7 +139,7 @@ func TestSatisfiedPinAppliesOnlyIfTheNodeNeedsOne(t *testing.T) {
 		}{
 			{"a new pin", []option{pinBlock(first)}, false, true},
 			{"a satisfied pin", []option{pinBlock(first)}, true, false},
-			{"expired validators", []option{pinBlock(first), trustPeriod(time.Minute)}, true, true},
+			{"expired validators", []option{pinBlock(first), late}, true, true},
 			{"a trusted node", []option{pinFrom(first.Header.Hash())}, true, true},
 		} {
 			n := r.open(append(c.options, retaining)...)

@@ -44,11 +44,12 @@ func TestCatchUpSaysWhyItTakesNoSnapshot(t *testing.T) {
 func TestExpiredValidatorsVouchForNoSnapshot(t *testing.T) {
 	runRig(t, func(r *rig) {
 		period := func(c *settings) { c.CatchUp.TrustPeriod = presentSlot * time.Second }
-		n := r.open(period)
+		n := r.open(period, stakeEngine)
 		r.NoError(r.obstacle(n))
 		r.sleep(time.Second)
 		r.ErrorIs(r.obstacle(n), light.ErrExpired)
-		r.NoError(r.obstacle(r.open(period, pinBlock(blockAfter(r.genesis.Tip(), 1, "")))))
+		r.NoError(r.obstacle(r.open(period)), "without stake, the validators cannot have left")
+		r.NoError(r.obstacle(r.open(period, stakeEngine, pinBlock(blockAfter(r.genesis.Tip(), 1, "")))))
 	})
 }
 

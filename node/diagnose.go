@@ -37,6 +37,7 @@ type diagnoser struct {
 	origins    *origins
 	proposer   *proposer
 	pruning    *pruning
+	pin        *pinGuard
 	dials      *process.Dials
 
 	participation *stm.Var[health.Participation]
@@ -67,7 +68,7 @@ type diagnosis struct {
 func (n *assembly) newDiagnoser(ctx context.Context) (d *diagnoser, err error) {
 	d = &diagnoser{
 		cfg: n.cfg, view: n.view, members: n.members, clock: n.clock, follower: n.follower, mismatches: n.mismatches, proposer: n.proposer,
-		pruning: n.pruning, dials: n.dials, origins: n.origins,
+		pruning: n.pruning, pin: n.pinGuard, dials: n.dials, origins: n.origins,
 		surveyor: &surveyor{
 			cfg: n.cfg, view: n.view, links: n.links, conduct: n.conduct, follower: n.follower,
 			latest: stm.NewVar(survey{}).Label("node.survey"),

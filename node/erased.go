@@ -164,6 +164,9 @@ func (l *erasedLedger[S, X]) extensions() (e execution.Extensions) {
 	if staked, ok := l.typed.(ledger.Staked[S]); ok {
 		e.Staked = erasedStaked(func(s any, slot chain.Slot) (ledger.Epoch, bool) { return staked.EpochAt(erase.To[S](s), slot) })
 	}
+	if optional, ok := l.typed.(ledger.OptionalStake); ok {
+		e.FixedStake = !optional.HasStake()
+	}
 	if d, ok := l.typed.(mempool.Describer[X]); ok {
 		e.Describer = erasedDescriber(func(x any) mempool.Traits { return d.Traits(erase.To[X](x)) })
 	}

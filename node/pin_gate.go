@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/node/health"
@@ -18,6 +19,9 @@ type pinGate struct {
 	guides   stm.Var[map[p2p.PeerID]bool] // have shown the last header of the path
 	strayed  stm.Var[chain.BlockNo]       // at which the engine has decided a block off the path
 	obstacle stm.Var[error]               // why the last peer has shown no path
+
+	progressed stm.Var[time.Time] // when the search for the path last got further
+	lacksPin   stm.Var[bool]      // the node is late and has no unmet pin, so the gate stays closed
 }
 
 // pinPath is the hashes of the blocks after a final one, up to the pin. It is empty while unknown.

@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -25,6 +26,7 @@ var (
 
 // pinGuard closes the pinGate at the start unless a trust period vouches for the node's validators, and
 // opens it once the pin is met. It records that, since the pinned block may be pruned before the next start.
+// Without a pin the gate of a late node stays closed, unless a stopped network may need that node.
 type pinGuard struct {
 	cfg          *settings
 	alerts       *alerts
@@ -51,10 +53,42 @@ func (g *pinGuard) open(ctx context.Context) error {
 	checkable := g.cfg.JoinBlock != chain.Hash{} || g.cfg.JoinValidators != chain.Hash{} && g.cfg.Engine.Finality != nil
 	g.unmet = g.cfg.JoinBlockFrom != nil || checkable && !bytes.Equal(met, pin[:])
 	expired, _ := stm.Query(ctx, g.expired) // never waits
-	if g.unmet && (expired || g.cfg.CatchUp.TrustPeriod == 0 && !g.used()) {
+	if g.unmet && (expired || !g.cfg.hasTrustPeriod() && !g.used()) {
 		g.view.pin.closed.Store(ctx, true)
 	}
+	if must, _ := stm.Query(ctx, g.mustHavePin); must && !g.unmet { // never waits
+		g.view.pin.closed.Store(ctx, true)
+		g.view.pin.lacksPin.Store(ctx, true)
+	}
 	return err
+}
+
+func (g *pinGuard) late(tx *stm.Tx) bool { return g.cfg.mayNeedPin() && g.expired(tx) }
+
+// mustHavePin exempts the validators of the present slot too, since the first block after a long stop
+// hands the chain over to them.
+func (g *pinGuard) mustHavePin(tx *stm.Tx) bool {
+	if !g.late(tx) {
+		return false
+	}
+	present := g.view.epochAt(tx, g.cfg.Genesis.SlotAt(env.Time(tx)))
+	return !g.cfg.restartsNetwork(g.view.Epoch(tx)) && !g.cfg.restartsNetwork(present)
+}
+
+// condition says why the gate is closed, and what opens it.
+func (g *pinGuard) condition(tx *stm.Tx) health.Condition {
+	c := g.view.pin.condition(tx, g.view.Finalized(tx))
+	if g.view.pin.lacksPin.Get(tx) {
+		c.Cause = fmt.Sprintf("this node's last final block is older than the trust period of %v, "+
+			"so its validators may have withdrawn, and it takes no block without a new pin", g.cfg.CatchUp.TrustPeriod)
+		c.Remedy = g.cfg.pinRemedy()
+	}
+	if g.cfg.Retain == 0 && g.expired(tx) && g.tooFar(tx) && !g.view.pin.path.Get(tx).known() {
+		c.Remedy += fmt.Sprintf("; a replay reaches no pin that is over %d blocks ahead, so to keep all blocks that far, "+
+			"let the node dial only peers that you trust, and give it a --trust-period (CatchUpConfig.TrustPeriod) above %v",
+			linkMax, g.age(tx).Truncate(time.Hour)+time.Hour)
+	}
+	return c
 }
 
 // used reports whether a state sync has satisfied a fixed pin.
@@ -71,7 +105,7 @@ func (g *pinGuard) fixedBlock() bool {
 // insists reports whether the node waits for its pin without a limit. Without a trust period, it does
 // only if a true pin must lie ahead: one that is pruned, rolled back or out of reach must not stop it.
 func (g *pinGuard) insists(tx *stm.Tx) bool {
-	if g.cfg.CatchUp.TrustPeriod > 0 {
+	if g.cfg.hasTrustPeriod() {
 		return true
 	}
 	return g.fixedBlock() && g.cfg.Engine.Forks == nil && g.view.chain.Base(tx).BlockNo == 0 && !g.tooFar(tx)
@@ -85,11 +119,13 @@ func (g *pinGuard) age(tx *stm.Tx) time.Duration {
 }
 
 func (g *pinGuard) expired(tx *stm.Tx) bool {
-	period := g.cfg.CatchUp.TrustPeriod
-	return period > 0 && g.age(tx) > period
+	return g.cfg.hasTrustPeriod() && g.age(tx) > g.cfg.CatchUp.TrustPeriod
 }
 
 func (g *pinGuard) run(ctx context.Context) error {
+	if g.view.pin.lacksPin.Load(ctx) { // only a restart brings one, which the node's condition says
+		return nil
+	}
 	if g.view.pin.closed.Load(ctx) {
 		if err := g.enforce(ctx); err != nil {
 			return err
@@ -98,7 +134,7 @@ func (g *pinGuard) run(ctx context.Context) error {
 	if g.unmet && g.fixedBlock() {
 		return g.watch(ctx)
 	}
-	if expired, _ := stm.Query(ctx, g.expired); expired { // waiting would keep a stopped network from starting again
+	if late, _ := stm.Query(ctx, g.late); late { // waiting would keep a stopped network from starting again
 		g.alerts.warn(ctx, "expired", PeerEvent{Kind: EngineWarning, Err: fmt.Errorf(
 			"%w: the final block is older than the trust period of %v, and no pin names a newer one, so former validators could mislead this node",
 			light.ErrExpired, g.cfg.CatchUp.TrustPeriod)})
@@ -207,9 +243,15 @@ func (g *pinGuard) record(ctx context.Context, pin chain.Hash, keys ...string) e
 
 // needsSnapshot reports whether a replay cannot reach the pin, even from peers that have all blocks.
 func (g *pinGuard) needsSnapshot(tx *stm.Tx) bool {
-	if !g.view.pin.closed.Get(tx) {
+	if !g.view.pin.closed.Get(tx) || g.view.pin.lacksPin.Get(tx) {
 		return false
 	}
 	tooFar := g.cfg.Retain > 0 && g.expired(tx) && g.tooFar(tx)
 	return tooFar || g.view.pin.strayed.Get(tx) > g.view.Finalized(tx).BlockNo
+}
+
+// mayReplay reports whether a late node could reach its pin through a peer that has all blocks.
+func (g *pinGuard) mayReplay(tx *stm.Tx) bool {
+	seeksPin := g.view.pin.closed.Get(tx) && !g.view.pin.lacksPin.Get(tx)
+	return seeksPin && g.late(tx) && !g.needsSnapshot(tx) && !g.view.uncertified.Get(tx)
 }

@@ -29,6 +29,7 @@ type pinSearch struct {
 	*pinGuard
 	turns   turns
 	trusted chain.Hash // zero if only validators are pinned
+	longest int        // the most headers that a peer has shown in a row
 }
 
 // run returns errPinMet if it finds that the chain has the pin already, and errPinNotFound if it gives up.
@@ -74,7 +75,7 @@ func (s *pinSearch) askTrusted(ctx context.Context) (err error) {
 	if s.cfg.JoinBlockFrom == nil {
 		return nil
 	}
-	if s.cfg.CatchUp.TrustPeriod == 0 {
+	if !s.cfg.hasTrustPeriod() {
 		limited, cancel := env.WithTimeout(ctx, pinPatience)
 		defer cancel()
 		ctx = limited
@@ -133,11 +134,22 @@ func (s *pinSearch) ask(ctx context.Context, peer p2p.PeerID) (err error) {
 		return errPinMet
 	}
 	path := pinPath{after: final.BlockNo}
-	err = walkHeaders(ctx, s.links.headers, peer, final, target, func(hash chain.Hash) { path.hashes = append(path.hashes, hash) })
+	err = walkHeaders(ctx, s.links.headers, peer, final, target, func(hash chain.Hash) {
+		path.hashes = append(path.hashes, hash)
+		s.noteProgress(ctx, len(path.hashes))
+	})
 	if err == nil {
 		s.view.pin.path.Store(ctx, path)
 	}
 	return err
+}
+
+// noteProgress counts only headers beyond the longest run so far, so that no peer can seem to progress for ever.
+func (s *pinSearch) noteProgress(ctx context.Context, headers int) {
+	if headers > s.longest && headers%headersPerAnswer == 0 {
+		s.longest = headers
+		s.view.pin.progressed.Store(ctx, env.Now(ctx))
+	}
 }
 
 func (s *pinSearch) confirm(ctx context.Context, peer p2p.PeerID, path pinPath) error {
@@ -166,7 +178,10 @@ func (s *pinSearch) signedByPinned(ctx context.Context, peer p2p.PeerID, final c
 	}
 	err = s.links.askCertificates(ctx, peer, func(ctx context.Context, asker certificateAsker) error {
 		source := &pagedPeer{peerSource: peerSource{asker}, links: s.links, peer: peer}
-		client, err := light.New(light.Config{Genesis: s.cfg.Genesis, Verifier: s.cfg.Engine.Finality.Verifier, Source: source, Trust: &from})
+		client, err := light.New(light.Config{
+			Genesis: s.cfg.Genesis, Verifier: s.cfg.Engine.Finality.Verifier, Source: source, Trust: &from,
+			TrustPeriod: light.Forever, // the pin vouches for the result
+		})
 		if err != nil {
 			return err
 		}

@@ -46,7 +46,7 @@ func TestBlocksOffThePathToThePinAreRefused(t *testing.T) {
 func TestOnlyADecisionOffThePathCallsForASnapshot(t *testing.T) {
 	runRig(t, func(r *rig) {
 		blocks := branchAfter(r.genesis.Tip(), 2, "true")
-		n := r.open(pinBlock(blocks[1]), func(c *settings) { c.Engine.Stake = true })
+		n := r.open(pinBlock(blocks[1]), stakeEngine)
 		strays := func() bool {
 			ctx, cancel := env.WithTimeout(r.ctx, time.Second)
 			defer cancel()
@@ -109,10 +109,10 @@ func TestPinThatNoPeerShowsIsGivenUpOnlyWithoutATrustPeriod(t *testing.T) {
 	})
 }
 
-func TestStartBeyondTheTrustPeriodWithoutAPinWarns(t *testing.T) {
+func TestLateValidatorWithoutAPinWarns(t *testing.T) {
 	runRig(t, func(r *rig) {
 		warning := func(period time.Duration) error {
-			r.NoError(r.open(func(c *settings) { c.CatchUp.TrustPeriod = period }).pinGuard.run(r.ctx))
+			r.NoError(r.open(stakeEngine, withKey(0), trustPeriod(period)).pinGuard.run(r.ctx))
 			return r.reported(EngineWarning)
 		}
 		r.NoError(warning(time.Hour))

@@ -188,6 +188,7 @@ func withStore(st store.Store) option { return func(c *settings) { c.Store = st 
 func withStake(at func(s any, slot chain.Slot) (ledger.Epoch, bool)) option {
 	return func(c *settings) {
 		c.Engine.Stake = true
+		c.CatchUp.TrustPeriod = light.Forever
 		c.extensions.Staked = erasedStaked(at)
 	}
 }

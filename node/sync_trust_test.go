@@ -165,7 +165,7 @@ func TestJoinSaysWhyItCannotBegin(t *testing.T) {
 			{ErrPinnedJoin, "cannot check Config.JoinValidators", []option{forking, pinned}},
 			{ErrNotJoined, "may have voted", []option{withKey(0)}},
 			{ErrNotJoined, "too young", []option{func(c *settings) { c.K = presentSlot }}},
-			{ErrPinnedJoin, "the trust period is 1m0s", []option{func(c *settings) { c.CatchUp.TrustPeriod = time.Minute }}},
+			{ErrPinnedJoin, "the trust period is 1m0s", []option{late}},
 		} {
 			_, err := joinErased(r.ctx, r.config(c.options...))
 			r.ErrorIs(err, c.is)

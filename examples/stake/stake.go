@@ -1,6 +1,8 @@
 package stake
 
 import (
+	"time"
+
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/node/kvledger"
@@ -73,6 +75,7 @@ func Extend[T any](terms staking.Params, execute func(*kvledger.Context, T) erro
 		Balance:    bank.Balance[sign.PublicKey],
 		DefaultFee: 11, // one KiB and the whole budget
 
+		TrustPeriod:    time.Duration(terms.Unbonding) * time.Second / 3 * 2,
 		ReviewGenesis:  terms.ReviewGenesis,
 		ChargeBySender: true, // only its own transactions take tokens from an account
 	}

@@ -93,7 +93,7 @@ func (c *rewardCluster) missedAnEpoch(from, to chain.Slot) bool {
 func (c *rewardCluster) verifyLightly(p host.Protocol, source int) {
 	verifier, err := light.NewVerifier(p, c.Genesis)
 	c.NoError(err)
-	client, err := light.New(light.Config{Genesis: c.Genesis, Verifier: verifier, Source: c.Node(source)})
+	client, err := light.New(light.Config{Genesis: c.Genesis, Verifier: verifier, Source: c.Node(source), TrustPeriod: light.Forever})
 	c.NoError(err)
 	for height := range c.final(source).BlockNo {
 		_, err := client.Verify(c.Ctx, height)

@@ -138,6 +138,7 @@ func (c *cluster) weighs(at, who int, weight uint64) {
 func (c *cluster) lightClient(cfg light.Config) *light.Client {
 	var err error
 	cfg.Genesis = c.Genesis
+	cfg.TrustPeriod = cmp.Or(cfg.TrustPeriod, light.Forever)
 	cfg.Verifier, err = light.NewVerifier(protocol(c.name), c.Genesis)
 	c.NoError(err)
 	client, err := light.New(cfg)

@@ -84,6 +84,7 @@ func (p processPlan) serve(ctx context.Context, s *registry.Scope) error {
 	}
 	cfg.Genesis, cfg.Store, cfg.Peers = g, db, peers.NewLedger(peers.Config{})
 	cfg.Dial, cfg.Retain = p.Dial, 20
+	cfg.CatchUp.TrustPeriod = light.Forever
 	cfg.Engine, err = hosted.New(protocol(p.Protocol), hosted.Config{
 		Genesis: g, Store: db, Key: key(p.Key), Standby: true, Timeout: time.Second, Idle: time.Hour,
 	})
@@ -244,7 +245,7 @@ func verifiedAccount(ctx context.Context, p host.Protocol, g chain.Genesis, url 
 	if err != nil {
 		return none, err
 	}
-	client, err := light.New(light.Config{Genesis: g, Verifier: verifier, Source: lighthttp.Source{URL: url}})
+	client, err := light.New(light.Config{Genesis: g, Verifier: verifier, Source: lighthttp.Source{URL: url}, TrustPeriod: 14 * 24 * time.Hour})
 	if err != nil {
 		return none, err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
@@ -133,7 +134,7 @@ func (r *rig) start(e *node.Engine, err error) *node.Engine {
 	}
 	_, err = node.Start(r.ctx, r.scope, node.Config[int, string]{
 		Genesis: r.cfg.Genesis, K: 10, Ledger: heightLedger{r.cfg.Genesis}, Store: r.cfg.Store, Engine: &idle,
-		Network: network, Peers: peers.NewLedger(peers.Config{}),
+		Network: network, Peers: peers.NewLedger(peers.Config{}), CatchUp: node.CatchUpConfig{TrustPeriod: light.Forever},
 	})
 	r.NoError(err)
 	r.tree, err = stm.Query(r.ctx, func(tx *stm.Tx) *node.Tree {

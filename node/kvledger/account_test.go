@@ -44,18 +44,10 @@ func TestOlderProgramVerifiesNoWrongBalance(t *testing.T) {
 			require.Equal(t, c.want, must(next.Spec().Verify(ch.Genesis(), ch.Block(), address, proof)).Balance)
 
 			got, err := old.Spec().Verify(ch.Genesis(), ch.Block(), address, proof)
-			if c.want == funds {
-				require.NoError(t, err)
-				require.Equal(t, c.want, got.Balance)
-				withoutBalance := proof[:len(proof)-9]
-				require.Equal(t, binary.BigEndian.AppendUint64([]byte{0x48}, funds), proof[len(withoutBalance):], "the released format")
-				_, err = old.Spec().Verify(ch.Genesis(), ch.Block(), address, withoutBalance)
-				require.ErrorIs(t, err, kvledger.ErrVersion)
-			} else {
-				require.ErrorIs(t, err, kvledger.ErrVersion)
-				require.ErrorContains(t, err, "run a release that has version 1")
-				require.Zero(t, got)
-			}
+			require.ErrorIs(t, err, kvledger.ErrVersion)
+			require.ErrorContains(t, err, "run a release that has version 1")
+			require.Zero(t, got)
+			require.Equal(t, binary.BigEndian.AppendUint64([]byte{0x48}, c.want), proof[len(proof)-9:], "the released format")
 
 			_, err = old.Spec().Verify(ch.Genesis(), ch.Block(), address, proof[:10])
 			require.ErrorIs(t, err, state.ErrProof)

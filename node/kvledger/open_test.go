@@ -16,6 +16,8 @@ import (
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/kvledger/staking"
+	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/store"
 )
@@ -92,7 +94,9 @@ func TestGenesisOfALaterFormatIsRefused(t *testing.T) {
 
 func TestTrustPeriodReachesTheNode(t *testing.T) {
 	app := bank(nil)
-	require.Zero(t, openBare(app, funded(1), store.NewMemory()).CatchUp.TrustPeriod)
+	require.Equal(t, light.Forever, openBare(app, funded(1), store.NewMemory()).CatchUp.TrustPeriod)
+	app.Tables = append(app.Tables, staking.Tables()...)
+	require.Zero(t, openBare(app, funded(1), store.NewMemory()).CatchUp.TrustPeriod, "the node refuses that")
 	app.TrustPeriod = time.Hour
 	require.Equal(t, time.Hour, openBare(app, funded(1), store.NewMemory()).CatchUp.TrustPeriod)
 }

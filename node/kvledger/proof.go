@@ -37,11 +37,6 @@ func (s State) Prove(read func(*Context) error) (proof []byte, err error) {
 // light.Client. The error of a wrong or incomplete proof wraps state.ErrProof.
 func Verify(b chain.Block, proof []byte, read func(*Context) error) error {
 	r := cbor.NewReader("proof", proof)
-	return verifyFrom(b, &r, read)
-}
-
-// verifyFrom is Verify, and leaves the parts of the proof that read has not needed in r.
-func verifyFrom(b chain.Block, r *cbor.Reader, read func(*Context) error) error {
 	root, ok := blockRoot(b)
 	if !ok {
 		return fmt.Errorf("%w: the block holds no state root", state.ErrProof)

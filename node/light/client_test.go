@@ -22,11 +22,12 @@ func TestBadConfigurationIsRefused(t *testing.T) {
 	}{
 		{"needs Verifier and Source", func(c *light.Config) { c.Verifier = nil }},
 		{"needs Verifier and Source", func(c *light.Config) { c.Source = nil }},
+		{"Config.TrustPeriod is 0s", func(c *light.Config) { c.TrustPeriod = 0 }},
 		{"Config.TrustPeriod is -1s", func(c *light.Config) { c.TrustPeriod = -time.Second }},
 		{"Config.Genesis", func(c *light.Config) { c.Genesis.SlotLength = 0 }},
 		{"Config.Trust: ", func(c *light.Config) { c.Trust = new(light.Trust) }},
 	} {
-		cfg := light.Config{Genesis: h.genesis, Verifier: h.verifier(), Source: h}
+		cfg := light.Config{Genesis: h.genesis, Verifier: h.verifier(), Source: h, TrustPeriod: light.Forever}
 		c.change(&cfg)
 		_, err := light.New(cfg)
 		require.ErrorContains(t, err, c.want, i)

@@ -9,8 +9,8 @@
 // state root in that block (ledger.Commitments) verifies the ledger's own proofs.
 //
 // With a Byzantine protocol, the client is as safe as the protocol while every set that it trusts
-// keeps its fault bound. Validators that have withdrawn their stake have nothing to lose, so set
-// Config.TrustPeriod below the unbonding period. With a crash-tolerant log, a certificate is one
+// keeps its fault bound. Validators that have withdrawn their stake have nothing to lose, so a
+// client trusts a set only for Config.TrustPeriod. With a crash-tolerant log, a certificate is one
 // member's signature, and all members are trusted. With a DAG, it is the signatures of over a third
 // of the weight. A source can always withhold recent blocks: check the slot of the result.
 //

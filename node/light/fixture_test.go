@@ -1,6 +1,7 @@
 package light_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -114,6 +115,7 @@ func (h *history) secondSet() *light.Trust {
 func (h *history) client(cfg light.Config) *light.Client {
 	cfg.Genesis = h.genesis
 	cfg.Verifier = h.verifier()
+	cfg.TrustPeriod = cmp.Or(cfg.TrustPeriod, light.Forever)
 	if cfg.Source == nil {
 		cfg.Source = h
 	}

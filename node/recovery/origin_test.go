@@ -37,7 +37,7 @@ func TestLogBeginsAnEraUnlessItsSourceGoesOn(t *testing.T) {
 		for _, test := range []struct {
 			before, given, want uint64
 			keep                bool
-		}{{want: 1}, {keep: true}, {given: 5, keep: true, want: 5}, {before: 5, want: 6}, {before: 5, keep: true, want: 5}, {before: 5, given: 2, want: 6}} {
+		}{{want: 1}, {keep: true}, {given: 5, keep: true, want: 5}, {before: 5, want: 6}, {before: 5, given: 2, want: 6}} {
 			st := restoredCopy(c.Ctx, t, c.At[0].Store)
 			c.Must(origin.Origin{Era: test.before}.Save(c.Ctx, st))
 			cfg := c.configOf(0, true)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
@@ -48,6 +49,7 @@ func open(ctx context.Context, n spec.Node) (Config, error) {
 		return Config{}, err
 	}
 	c := Config{Ledger: l, Initial: initial, States: l.States(), Encode: coin.EncodeState, Decode: l.Decoder(ctx)}
+	c.CatchUp.TrustPeriod = light.Forever // this ledger unbonds within minutes, which no useful period can cover
 	if c.States != nil {
 		c.SnapshotEvery = saveEvery
 	}

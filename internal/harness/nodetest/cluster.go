@@ -1,6 +1,7 @@
 package nodetest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -81,7 +83,8 @@ func (c *Cluster[S, X]) Config(ctx context.Context, i int) (cfg node.Config[S, X
 	if c.BeforeStart != nil {
 		c.BeforeStart(i, &cfg)
 	}
-	if cfg.Engine == nil { // last, so that the leader signs with the store that the hooks have chosen
+	cfg.CatchUp.TrustPeriod = cmp.Or(cfg.CatchUp.TrustPeriod, light.Forever) // only a test of the period needs one
+	if cfg.Engine == nil {                                                   // last, so that the leader signs with the store that the hooks have chosen
 		cfg.Engine, err = node.RoundRobin(node.RoundRobinConfig{Genesis: cfg.Genesis, Key: engine.Key, Store: cfg.Store})
 	}
 	return cfg, err

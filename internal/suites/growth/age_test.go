@@ -121,7 +121,7 @@ func verifyOverHTTP(c *cluster, protocol string, server http.Handler) (requests 
 	c.Must(err)
 	transport := &directTransport{Handler: server}
 	source := lighthttp.Source{URL: "http://localhost", Client: &http.Client{Transport: transport}}
-	client, err := light.New(light.Config{Genesis: c.Genesis, Verifier: verifier, Source: source})
+	client, err := light.New(light.Config{Genesis: c.Genesis, Verifier: verifier, Source: source, TrustPeriod: light.Forever})
 	c.Must(err)
 	_, err = client.Verify(c.Ctx, 0)
 	c.Must(err)

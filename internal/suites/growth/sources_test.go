@@ -103,7 +103,7 @@ func TestPagesDoNotBypassAWrapper(t *testing.T) {
 		source.Source = lighthttp.Source{URL: "http://localhost", Client: &http.Client{Transport: transport}}
 		verifier, err := light.NewVerifier(tendermint.Protocol(), c.Genesis)
 		c.Must(err)
-		client, err := light.New(light.Config{Genesis: c.Genesis, Verifier: verifier, Source: &source})
+		client, err := light.New(light.Config{Genesis: c.Genesis, Verifier: verifier, Source: &source, TrustPeriod: light.Forever})
 		c.Must(err)
 		_, err = client.Verify(c.Ctx, 0)
 		c.Must(err)

@@ -133,9 +133,13 @@ func TestSynodStakeAndEra(t *testing.T) {
 		requireKept(t, "synod schema", flatten(stored.Schemas), flatten(schemasOf(upgraded)))
 		w.start(before, w.nodes[size/2:]...)
 		for client, n := range map[string]*server{before: upgraded, after: old} {
+			var trust string
+			if client == after { // a recording outlives the trust period
+				trust = fmt.Sprint("--validators ", getJSON[api.Validators](n, "/validators").Hash)
+			}
 			w.transact(client, n, "unbond --from carol --validator node1 --shares 1000000")
-			w.ask(client, n, "light --query staking.delegations")
-			w.ask(client, n, "light --tx %v", stored.Bond.Hash)
+			w.ask(client, n, "light --query staking.delegations %s", trust)
+			w.ask(client, n, "light --tx %v %s", stored.Bond.Hash, trust)
 		}
 	})
 }

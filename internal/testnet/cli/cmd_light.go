@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ import (
 type lightOptions struct {
 	node, home, consensus string
 	query, tx, pin        string
+	validators            chain.Hash
 	height                uint64
 	timeout               time.Duration
 	json                  bool
@@ -86,7 +88,7 @@ func (v verified) pageFor(f valueFormat, o lightOptions) *display.Page {
 
 func (p *program) newLight() *cobra.Command {
 	var o lightOptions
-	cmd := &cobra.Command{Use: "light [ACCOUNT]", Short: "Verify a block, and a balance, value or receipt, trusting only the genesis", Args: cobra.MaximumNArgs(1)}
+	cmd := &cobra.Command{Use: "light [ACCOUNT]", Short: "Verify a block, and a balance, value or receipt, without trusting the node", Args: cobra.MaximumNArgs(1)}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 && o.query+o.tx != "" {
 			return errors.New("give only one of an account, --query and --tx")
@@ -112,42 +114,55 @@ func (p *program) newLight() *cobra.Command {
 	cmd.Flags().StringVar(&o.query, "query", "", "verify the answer to this query")
 	cmd.Flags().StringVar(&o.tx, "tx", "", "verify the receipt of the transaction with this hash")
 	cmd.Flags().StringVar(&o.pin, "pin", "", "refuse the blocks that a restore has lost, given the `HEIGHT:HASH` of a block from after it")
+	cmd.Flags().Func("validators", "once the trust period has passed: trust the set with this `hash`, as validators prints it for a node that you trust", func(text string) error {
+		return o.validators.UnmarshalText([]byte(text))
+	})
 	cmd.MarkFlagsMutuallyExclusive("tx", "query")
 	cmd.MarkFlagsMutuallyExclusive("tx", "height")
 	cmd.Flags().DurationVar(&o.timeout, "timeout", time.Minute, "give up after this time")
 	return cmd
 }
 
-// lightClient takes the protocol from the user, never from the node that is to be checked.
-func (p *program) lightClient(ctx context.Context, n *api.Client, o lightOptions, g chain.Genesis) (*light.Client, error) {
+// lightConfig takes the protocol and the trust period from the user, never from the node that is to be checked.
+func (p *program) lightConfig(ctx context.Context, n *api.Client, o lightOptions, g chain.Genesis) (cfg light.Config, _ error) {
+	var configured home.Period
 	folders, _ := home.NodeDirs(o.home) // the genesis has been read from there
 	for _, dir := range append(folders, o.home) {
 		recorded, _ := home.ReadConsensus(dir) // another folder may know it
 		if o.consensus == "" || p.app.IsVariant(recorded, o.consensus) {
 			o.consensus = recorded
 		}
+		if c, err := home.ReadConfig(dir); err == nil {
+			configured = cmp.Or(configured, c.TrustPeriod)
+		}
 	}
 	protocol, err := p.app.Protocol(o.consensus, len(g.Keys))
 	switch {
 	case o.consensus == "":
-		return nil, fmt.Errorf("%s names no protocol: give --consensus", o.home)
+		return cfg, fmt.Errorf("%s names no protocol: give --consensus", o.home)
 	case err != nil:
-		return nil, fmt.Errorf("--consensus %w", err)
+		return cfg, fmt.Errorf("--consensus %w", err)
 	case protocol.Protocol == nil:
-		return nil, fmt.Errorf("%s has no certificates, so a light client cannot verify its blocks", protocol.Name)
+		return cfg, fmt.Errorf("%s has no certificates, so a light client cannot verify its blocks", protocol.Name)
 	}
-	verifier, err := light.NewVerifier(protocol.Protocol, g)
+	cfg = light.Config{Genesis: g, Source: lighthttp.Source{URL: n.URL(), Client: n.HTTP()}}
+	if cfg.Verifier, err = light.NewVerifier(protocol.Protocol, g); err != nil {
+		return cfg, err
+	}
+	if cfg.TrustPeriod, err = p.app.TrustPeriod(ctx, g, o.consensus, configured); err != nil {
+		return cfg, err
+	}
+	trust, err := o.firstTrust(ctx, cfg)
 	if err != nil {
-		return nil, err
+		return cfg, err
 	}
-	source := lighthttp.Source{URL: n.URL(), Client: n.HTTP()}
-	trust := light.GenesisTrust(g)
 	if o.pin != "" {
-		if trust.Pin, err = pinnedBlock(ctx, source, o.pin); err != nil {
-			return nil, fmt.Errorf("--pin %.100q: %w", o.pin, err)
+		if trust.Pin, err = pinnedBlock(ctx, cfg.Source, o.pin); err != nil {
+			return cfg, fmt.Errorf("--pin %.100q: %w", o.pin, err)
 		}
 	}
-	return light.New(light.Config{Genesis: g, Verifier: verifier, Source: source, Trust: &trust})
+	cfg.Trust = &trust
+	return cfg, nil
 }
 
 // pinnedBlock completes HEIGHT:HASH with the block's slot, which the hash proves.
@@ -177,7 +192,11 @@ func (p *program) verify(ctx context.Context, n *api.Client, o lightOptions, acc
 	if err != nil {
 		return v, fmt.Errorf("--home: %w", err)
 	}
-	client, err := p.lightClient(ctx, n, o, g)
+	cfg, err := p.lightConfig(ctx, n, o, g)
+	if err != nil {
+		return v, err
+	}
+	client, err := light.New(cfg)
 	if err != nil {
 		return v, err
 	}
@@ -186,10 +205,18 @@ func (p *program) verify(ctx context.Context, n *api.Client, o lightOptions, acc
 		if s, foreign := folder.SameNetwork(ctx, n, o.home); foreign != nil && s.Genesis != (chain.Hash{}) {
 			return v, fmt.Errorf("%w: %w", foreign, err)
 		}
-		return v, err
+		return v, o.advise(err, cfg)
+	}
+	if cfg.TrustPeriod != light.Forever {
+		if err := saveTrust(o.home, g, client.Trust()); err != nil {
+			p.warn("the verified validators are not saved, so light will need --validators after the trust period: %v", err)
+		}
 	}
 	h := certificate.Block.Header
-	trust, _ := client.TrustAt(h.BlockNo()) // known from the genesis on
+	trust, known := client.TrustAt(h.BlockNo())
+	if !known { // the first trusted set vouches for an older block through its hashes
+		trust = *cfg.Trust
+	}
 	v.Place = api.Place{Height: uint64(h.BlockNo()), Slot: uint64(h.Slot()), Hash: h.Hash()}
 	v.Time, v.Validators, v.Changes = g.SlotStart(h.Slot()), len(trust.Validators), trust.Changes
 	return v, nil

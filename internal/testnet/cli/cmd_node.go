@@ -63,10 +63,10 @@ func (p *program) newNode() *cobra.Command {
 	reachFlags(f, &o.instead.Reach)
 	f.BoolVar(&o.mdns, "mdns", false, "also find peers on the local network by multicast DNS; then no --peer is needed")
 	f.BoolVar(&o.join, "join", true, "sync from a peer's snapshot if the store is empty, or if peers have pruned the blocks that the node needs")
-	f.Func("join-validators", "take a snapshot only if it is confirmed by the validator set with this `hash`, as validators prints it", func(text string) error {
+	f.Func("join-validators", "take only blocks and snapshots that are confirmed by the validator set with this `hash`, as validators prints it", func(text string) error {
 		return o.trusted.UnmarshalText([]byte(text))
 	})
-	f.StringVar(&o.joinBlock, "join-block", "", "take a snapshot only if it leads to the block with this `hash`, or to the tip of the node at this URL")
+	f.StringVar(&o.joinBlock, "join-block", "", "take only blocks and snapshots that lead to the block with this `hash`, or to the tip of the node at this URL")
 	f.StringVar(&o.publicHTTP, "public-http", "", "host:port of a second HTTP interface that serves only wallets and light clients, and where fees compete")
 	f.BoolVar(&o.public, "public", false, "make --http an interface like --public-http, without metrics, peers or checkpoints")
 	f.BoolVar(&o.untilStdin, "until-stdin-closes", false, "end when standard input does: for a parent that may die")
@@ -78,12 +78,6 @@ func (p *program) newNode() *cobra.Command {
 }
 
 func (p *program) runNode(ctx context.Context, o nodeOptions) error {
-	if !o.join && o.trusted != (chain.Hash{}) {
-		return errors.New("--join=false replays from the genesis, which --join-validators forbids")
-	}
-	if !o.join && o.joinBlock != "" {
-		return errors.New("--join=false replays from the genesis, which --join-block forbids")
-	}
 	where := folder.Place{Home: o.home, Data: o.data}
 	queueOutputs(p, p.stdout, p.stderr)
 	log, err := setupLogs(o.LogLevel)
@@ -108,7 +102,7 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 	cfg.CatchUp = node.CatchUpConfig{Manual: !o.join && !o.catchUp}
 	cfg.Public = o.public
 	cfg.PublicHTTP = strings.TrimPrefix(o.publicHTTP, "http://")
-	if err := o.pinBlock(ctx, &cfg); err != nil {
+	if err := o.pinBlock(ctx, p, n, &cfg); err != nil {
 		return err
 	}
 	if o.faults != "" {

@@ -33,7 +33,7 @@ func TestBackupOfALogOrADAGRestores(t *testing.T) {
 		status, _, stderr := command(t.Context(), "backup", "--home", nodeDir, "--out", saved)
 		require.Zero(t, status, stderr)
 		require.Empty(t, stderr)
-		restore := []string{"store", "restore", "--home", saved, "--from", filepath.Join(saved, checkpointFile), "--unsafe-allow-old"}
+		restore := []string{"store", "restore", "--home", saved, "--from", filepath.Join(saved, checkpointFile), "--unsafe-allow-old", "--era", "1"}
 		status, _, stderr = command(t.Context(), restore...)
 		require.Zero(t, status, stderr)
 

@@ -72,11 +72,6 @@ func TestNodeWithADataDirectory(t *testing.T) {
 	mustRun(t, "reset", "--home", dir, "--yes")
 }
 
-func TestPinNeedsAJoin(t *testing.T) {
-	_, folders := initFolders(t, 1)
-	mustFail(t, "--join=false", "node", "--home", folders[0], "--join=false", "--join-validators", strings.Repeat("1", 64))
-}
-
 func TestNodeRunsFromMountedFiles(t *testing.T) {
 	long.SkipUnlessWide(t)
 	t.Parallel()

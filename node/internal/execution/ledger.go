@@ -20,6 +20,7 @@ type Ledger interface {
 type Extensions struct {
 	Rooted       ledger.Rooted[any]
 	Staked       ledger.Staked[any]
+	FixedStake   bool // a ledger.OptionalStake has no stake
 	Slashing     ledger.Slashing
 	Describer    mempool.Describer[any]
 	Verifier     mempool.BatchVerifier

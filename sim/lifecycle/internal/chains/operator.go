@@ -208,6 +208,10 @@ func (w *network) followRemedy(ctx context.Context, m *member) error {
 			w.Logf(ctx, "%s says: %v", m.name, c)
 			m.lost = true
 			return w.takeDown(ctx, m, stopped)
+		case c.Kind == health.Behind && c.Remedy == remedyPin && w.pinSource(ctx, m) != nil:
+			w.Logf(ctx, "%s says: %v", m.name, c)
+			w.pinBlock(ctx, m)
+			return w.takeDown(ctx, m, stopped)
 		case c.Kind == health.Pruned:
 			return w.followPruningRemedy(ctx, m, c)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/lifecycle/internal/liar"
@@ -77,7 +78,7 @@ func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error 
 	m.store, m.running = disk.Value(), m.release
 	links := app.Links{
 		Join: m.index >= w.validators && !isGuest(m.Address()), JoinBlock: m.pin,
-		CatchUp: node.CatchUpConfig{TrustPeriod: w.trustPeriod, PinRemedy: remedyPin, RestoreRemedy: remedyRestore},
+		CatchUp: node.CatchUpConfig{TrustPeriod: cmp.Or(w.trustPeriod, light.Forever), PinRemedy: remedyPin, RestoreRemedy: remedyRestore},
 	}
 	if m.trusts {
 		links.JoinBlockFrom = func(ctx context.Context) (chain.Hash, error) { return w.trustedTip(ctx, m) }

@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"time"
-
 	"github.com/synodkit/synod/examples/stake"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/staking"
@@ -32,8 +30,6 @@ func New(terms staking.Params) kvledger.App[Op] {
 	app.Begin = func(c *kvledger.Context) error { return begin(c, terms) }
 	// Retiring is refused while others miss heartbeats, which must show long before a jailing.
 	app.Heartbeat = min(app.Heartbeat, 30)
-	// A node that was away for longer needs a block to trust, since its validators may have left.
-	app.TrustPeriod = time.Duration(terms.Unbonding*2/3) * time.Second
 	setVersion(&app)
 	return app
 }
