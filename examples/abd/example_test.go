@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/host"
-
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/registry"
@@ -84,13 +82,7 @@ func listen(s *registry.Scope) (*libp2p.Network, error) {
 	if err != nil {
 		return nil, err
 	}
-	h, err := registry.Acquire(s, "host", func(context.Context) (host.Host, error) {
-		return libp2p.NewHost(libp2p.HostConfig{Key: key})
-	}, func(_ context.Context, h host.Host) error { return h.Close() })
-	if err != nil {
-		return nil, err
-	}
-	return libp2p.Bind(s, h.Value(), libp2p.Config{})
+	return libp2p.Listen(s, libp2p.HostConfig{Key: key})
 }
 
 // retry repeats an operation, which can fail while the members are still connecting.

@@ -114,7 +114,7 @@ func serve(ctx context.Context, cfg node.Config[names, claim], up func(replica))
 		if err != nil {
 			return err
 		}
-		network, err := libp2p.Bind(s, h.Value(), libp2p.Config{Protocols: cfg.Engine.Protocols(), Refuse: func(p p2p.PeerID) bool {
+		network, err := libp2p.Bind(s, h.Value(), libp2p.Config{Refuse: func(p p2p.PeerID) bool {
 			refused, err := stm.Query(ctx, func(tx *stm.Tx) bool { return cfg.Peers.Refused(tx, p) })
 			return refused || err != nil
 		}})

@@ -38,7 +38,7 @@ func rivals(ctx context.Context, s *registry.Scope) error {
 		if err != nil {
 			return err
 		}
-		network, err := net.Join(ctx, p2p.PeerID(name), simnet.NodeConfig{Protocols: cfg.Engine.Protocols()})
+		network, err := net.Join(ctx, p2p.PeerID(name), simnet.NodeConfig{})
 		if err != nil {
 			return err
 		}

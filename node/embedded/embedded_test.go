@@ -126,7 +126,7 @@ func stopInOrder(t *testing.T) {
 	err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		network, err := simnet.New(simnet.Config{}).Join(ctx, "a", simnet.NodeConfig{})
 		require.NoError(t, err)
-		n, err := startValidator(ctx, s, t.TempDir(), g, key, network, nil)
+		n, err := startWith(ctx, s, embedded.Config{Dir: t.TempDir()}, g, key, coinConfig{Network: network, Peers: peers.NewLedger(peers.Config{})})
 		require.NoError(t, err)
 		return s.Daemon(ctx, "server", func(ctx context.Context, ready func()) error {
 			ready()

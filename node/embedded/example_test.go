@@ -2,6 +2,7 @@ package embedded_test
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"os"
@@ -16,27 +17,23 @@ import (
 	"github.com/synodkit/synod/node/embedded"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/node/recovery"
-	"github.com/synodkit/synod/p2p/peers"
+	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/registry"
-	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
 // startValidator starts a node that runs Tendermint and keeps its data in dir.
 func startValidator(ctx context.Context, s *registry.Scope, dir string, g chain.Genesis, key sign.PrivateKey,
-	network node.Network, dial []string,
+	host libp2p.HostConfig, dial []string,
 ) (*node.Node[coin.State, coin.Transfer], error) {
 	ledger, initial, err := coin.NewLedger(g)
 	if err != nil {
 		return nil, err
 	}
-	return embedded.Start(ctx, s, embedded.Config{Dir: dir}, func(st store.Store) (node.Config[coin.State, coin.Transfer], error) {
+	return embedded.Start(ctx, s, embedded.Config{Dir: dir, Host: host}, func(st store.Store) (node.Config[coin.State, coin.Transfer], error) {
 		engine, err := hosted.New(tendermint.Protocol(), hosted.Config{Genesis: g, Key: key, Store: st})
-		return node.Config[coin.State, coin.Transfer]{
-			Genesis: g, K: 10, Ledger: ledger, Initial: initial, Engine: engine,
-			Network: network, Dial: dial, Peers: peers.NewLedger(peers.Config{}),
-		}, err
+		return node.Config[coin.State, coin.Transfer]{Genesis: g, K: 10, Ledger: ledger, Initial: initial, Engine: engine, Dial: dial}, err
 	})
 }
 
@@ -57,12 +54,10 @@ func ExampleStart() {
 	}
 	defer os.RemoveAll(dir)
 	g, key := soleValidator()
+	_, hostKey, _ := ed25519.GenerateKey(nil) // a real node keeps it, since its address ends in that identity
+	host := libp2p.HostConfig{Key: hostKey}
 	run := func(ctx context.Context, s *registry.Scope) error {
-		network, err := simnet.New(simnet.Config{}).Join(ctx, "a", simnet.NodeConfig{}) // or libp2p.Bind
-		if err != nil {
-			return err
-		}
-		n, err := startValidator(ctx, s, dir, g, key, network, nil)
+		n, err := startValidator(ctx, s, dir, g, key, host, nil)
 		if err != nil {
 			return err
 		}

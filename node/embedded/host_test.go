@@ -24,7 +24,10 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-type coinConfig = node.Config[coin.State, coin.Transfer]
+type (
+	coinConfig = node.Config[coin.State, coin.Transfer]
+	coinNode   = node.Node[coin.State, coin.Transfer]
+)
 
 func hostWithSeed(seed byte) libp2p.HostConfig {
 	return libp2p.HostConfig{Key: ed25519.NewKeyFromSeed(append(make([]byte, ed25519.SeedSize-1), seed))}
@@ -48,12 +51,9 @@ func (l *listeningLog) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// startInMemory completes base and starts a node with it. It also returns the addresses of the node's host.
-func startInMemory(ctx context.Context, s *registry.Scope, host libp2p.HostConfig, g chain.Genesis, key sign.PrivateKey, base coinConfig,
-) (*node.Node[coin.State, coin.Transfer], []string, error) {
-	log := &listeningLog{Handler: slog.DiscardHandler}
-	c := embedded.Config{Store: store.NewMemory(), Host: host, Logger: slog.New(log)}
-	n, err := embedded.Start(ctx, s, c, func(st store.Store) (_ coinConfig, err error) {
+// startWith completes base with the coin and Tendermint, and starts a node.
+func startWith(ctx context.Context, s *registry.Scope, c embedded.Config, g chain.Genesis, key sign.PrivateKey, base coinConfig) (*coinNode, error) {
+	return embedded.Start(ctx, s, c, func(st store.Store) (_ coinConfig, err error) {
 		base.Genesis, base.K = g, 10
 		if base.Ledger, base.Initial, err = coin.NewLedger(g); err != nil {
 			return base, err
@@ -61,6 +61,13 @@ func startInMemory(ctx context.Context, s *registry.Scope, host libp2p.HostConfi
 		base.Engine, err = hosted.New(tendermint.Protocol(), hosted.Config{Genesis: g, Key: key, Store: st})
 		return base, err
 	})
+}
+
+// startInMemory also returns the addresses of the node's host.
+func startInMemory(ctx context.Context, s *registry.Scope, host libp2p.HostConfig, g chain.Genesis, key sign.PrivateKey, base coinConfig,
+) (*coinNode, []string, error) {
+	log := &listeningLog{Handler: slog.DiscardHandler}
+	n, err := startWith(ctx, s, embedded.Config{Store: store.NewMemory(), Host: host, Logger: slog.New(log)}, g, key, base)
 	return n, log.addresses, err
 }
 
