@@ -2,6 +2,7 @@ package chainsel
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,8 +12,8 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// Whoever can make headers can make such blocks without end, so only a setting may give them more room.
-func TestDefaultsKeepRivalsAndOrphansOutOfTheStore(t *testing.T) {
+// Whoever can make headers can make such blocks without end, so they get none of the room for forks.
+func TestDefaultsBoundRivalsAndOrphans(t *testing.T) {
 	const offered, kept = 30, 24
 	body := strings.Repeat(".", 1_040_000) // 24 of them fill the memory
 	for name, parent := range map[string]chain.Tip{"rivals": genesis, "orphans": after(genesis, "unknown").Header.Tip()} {
@@ -27,6 +28,13 @@ func TestDefaultsKeepRivalsAndOrphansOutOfTheStore(t *testing.T) {
 			require.Zero(t, stagedIn(t, cfg), name)
 		})
 	}
+}
+
+func TestDefaultsLetALargeForkWin(t *testing.T) {
+	cfg, fork := config(store.NewMemory()), run(genesis, 28, strings.Repeat(".", 1_040_000))
+	cfg.K, cfg.CompareHeaders = 30, byLength
+	s := stepped(t, cfg, slices.Concat(run(genesis, 27, "ours"), fork)...)
+	require.Equal(t, tipOf(fork), s.sel.Tip())
 }
 
 func TestDefaultHasAFollowerForEachOfManyPeers(t *testing.T) {
@@ -44,7 +52,8 @@ func TestDefaultsAreThoseDocumented(t *testing.T) {
 	cfg.K, cfg.Ledger = 5000, struct{ Ledger[any] }{}
 	want := cfg
 	want.Order, want.Durability, want.SnapshotEvery = Longest{}, store.Durable, 1000
-	want.QueueMax, want.VolatileMax, want.VolatileBytesMax = 512, 8192, 24<<20
+	want.QueueMax, want.VolatileMax, want.VolatileBytesMax = 512, 10_000, 24<<20
+	want.StagedBytesMax = 10_000 << 20
 	want.InvalidMax, want.FollowersMax, want.LogMax = 1024, 1<<20, 64
 	require.NoError(t, cfg.complete())
 	require.Equal(t, want, cfg)

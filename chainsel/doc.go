@@ -7,7 +7,7 @@
 //
 // The [Selection] is the newest K headers of the selected chain with the ledger's state after each; what is older is on disk
 // alone, and final: no move of the selection rolls back more than K blocks, ever. Beside it stands the volatile part: forks, and
-// blocks whose predecessor has not come yet (they wait: blocks may come in any order), in memory. [Chain.AddBlock] hands in a
+// blocks whose predecessor has not come yet (they wait: blocks may come in any order), in memory or staged in the store. [Chain.AddBlock] hands in a
 // block; its promise [Added] has two stages, stored and decided.
 //
 // One task selects, in rounds: take what was handed in; build the chains through the new blocks; let the ledger apply the most
@@ -62,15 +62,20 @@
 //   - the queue is full, in blocks or bytes: AddBlock waits. As much as it holds may be on its way from it into the volatile part, whose
 //     limits are four times as high at least, so that no fast chain drives itself out;
 //   - the volatile part is full, in blocks or bytes: of the blocks that nothing is built on the oldest arrival goes, so that what
-//     is still growing stays. A block larger than all of it is refused ([Full]). During a move it may also hold the blocks rolled
+//     is still growing stays. A block larger than all of it, in memory and in the store, is refused ([Full]). During a move it may also hold the blocks rolled
 //     back, at most as much again;
 //   - a block at or below number tip - K (more exactly, the anchor of the selection): [TooOld];
 //   - a block with unknown predecessor, so far ahead that the volatile part could never hold the chain to it: [TooFar];
 //   - the memory of invalid blocks is full: the oldest is forgotten, and is judged again if it comes again;
 //   - followers, length of a range: [ErrLimit].
 //
-// Since all blocks of a fork must be in the volatile part at once, a fork whose bodies exceed VolatileBytesMax plus
-// StagedBytesMax is not switched to. A switch to staged bodies is still one batch.
+// All blocks of a fork must be in the volatile part at once. Bodies beyond VolatileBytesMax are staged in the store, by default up to
+// 2K full bodies, and a switch to them is still one batch. Three rules keep that room for forks:
+//
+//   - lone blocks, and rolled-back blocks that nobody has extended, share VolatileBytesMax, and beyond it evict each other;
+//   - with Config.CheckLink a fork is applied before it is staged, and all blocks that wait for an ancestor share VolatileBytesMax too;
+//   - a block that waits for an ancestor goes once the anchor has reached its number.
+//
 // One who may sign headers can drive an honest fork out of the volatile part by sending as many blocks as that holds between two
 // of the fork's blocks; no flood takes away what is selected.
 //

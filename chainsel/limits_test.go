@@ -83,7 +83,7 @@ func TestFloodOfForks(t *testing.T) {
 
 func TestFloodOfBytes(t *testing.T) {
 	cfg := config(store.NewMemory())
-	cfg.VolatileBytesMax = 5000
+	cfg.VolatileBytesMax, cfg.StagedBytesMax = 5000, 500
 	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
 		add(t, ctx, c, run(genesis, 3, "a")...)
 		for i := range 30 {
@@ -190,7 +190,7 @@ func TestLargeBlocksWait(t *testing.T) {
 					return err
 				}
 				cfg := config(disk)
-				cfg.VolatileBytesMax = 20_000
+				cfg.VolatileBytesMax, cfg.StagedBytesMax = 20_000, 1
 				c, err := Open(ctx, s, cfg)
 				if err != nil {
 					return err

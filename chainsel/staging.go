@@ -30,6 +30,9 @@ func (c *database[S]) whole(b chain.Block) (chain.Block, error) {
 func (t *selector[S]) trim(ctx context.Context) error {
 	v := t.vol
 	v.evict(t.evicted)
+	if err := t.validateBeforeStaging(ctx); err != nil {
+		return err
+	}
 	if err := t.unstage(ctx); err != nil || v.bytes <= v.bytesMax {
 		return err
 	}
@@ -40,6 +43,24 @@ func (t *selector[S]) trim(ctx context.Context) error {
 		v.dropBody(all[i])
 		return nil
 	})
+}
+
+// validateBeforeStaging applies the forks that are about to be staged, if only Config.CheckLink knows
+// what their headers cost. Otherwise any peer could fill the room with a fork that cost it nothing.
+func (t *selector[S]) validateBeforeStaging(ctx context.Context) error {
+	if !t.vol.checksLinks || t.vol.bytes <= t.vol.bytesMax {
+		return nil
+	}
+	for _, tip := range slices.Clone(t.vol.leaves.all) {
+		rejected := t.vol.by[tip.hash()] != tip // with an invalid block that it shares with an earlier tip
+		if rejected || !tip.linked || t.ruledOut(tip) {
+			continue
+		}
+		if _, err := t.validate(ctx, tip); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // unstage deletes the staged bodies that have left the volatile part, or moves them into the chain.

@@ -72,6 +72,7 @@ func (t *selector[S]) keepRolledBack(ctx context.Context, m *move[S]) error {
 			return err
 		}
 		h := t.vol.add(b, true)
+		h.undone = true
 		if i+1 >= t.sel.unknown {
 			t.vol.accept(h, t.sel.states[i+1])
 		}
@@ -117,6 +118,7 @@ func (t *selector[S]) persist(ctx context.Context, m *move[S], sel *selection[S]
 func (t *selector[S]) advance(m *move[S], sel *selection[S], passed []chain.Hash) {
 	depth := t.sel.Fragment.Len() - 1 - m.at
 	t.last = Switch{From: t.sel.Tip(), To: sel.Tip(), At: t.sel.tipAt(m.at).Point, Depth: depth, Added: len(m.path)}
+	oldAnchor := t.sel.Fragment.Anchor().BlockNo
 	t.sel = sel
 	t.stat.Moves++
 	t.stat.Selected += uint64(len(m.path))
@@ -140,6 +142,9 @@ func (t *selector[S]) advance(m *move[S], sel *selection[S], passed []chain.Hash
 		for _, k := range slices.Clone(t.vol.kids[hash]) {
 			t.vol.removeTree(k, t.passed)
 		}
+	}
+	for n := oldAnchor + 1; n <= sel.Fragment.Anchor().BlockNo; n++ {
+		t.vol.removeOrphans(n, t.passed)
 	}
 	t.vol.evict(t.evicted)
 }

@@ -16,6 +16,7 @@ type held[S any] struct {
 	seq    uint64      // of arrival
 	came   time.Time   // zero if that is not known
 	linked bool        // its predecessors reach the selection
+	undone bool        // it has been rolled back
 	valid  bool        // the ledger has accepted it and all before it; state is the ledger's after it
 	state  S
 	leaf   int // its index among the leaves, -1 while it has successors here
@@ -32,6 +33,7 @@ func blockBytes(b chain.Block) int { return len(b.Header.Bytes()) + len(b.Body) 
 type volatile[S any] struct {
 	max, bytesMax int
 	stagedMax     int64
+	checksLinks   bool // there is a Config.CheckLink
 
 	by     map[chain.Hash]*held[S]
 	kids   map[chain.Hash][]*held[S] // by the predecessor's hash, wherever that is; in order of arrival
@@ -39,6 +41,8 @@ type volatile[S any] struct {
 	bytes  int // in memory
 	seq    uint64
 	shown  *persist.TrieEdit[chain.Hash, place]
+
+	orphans map[chain.BlockNo][]*held[S] // the blocks that are not linked
 
 	headerBytes int           // the part of bytes that cannot be staged
 	staged      int64         // bytes of bodies in the store
@@ -55,8 +59,9 @@ type place struct {
 
 func newVolatile[S any](c *Config[S]) *volatile[S] {
 	return &volatile[S]{
-		max: c.VolatileMax, bytesMax: c.VolatileBytesMax, stagedMax: c.StagedBytesMax,
+		max: c.VolatileMax, bytesMax: c.VolatileBytesMax, stagedMax: c.StagedBytesMax, checksLinks: c.CheckLink != nil,
 		by: map[chain.Hash]*held[S]{}, kids: map[chain.Hash][]*held[S]{}, shown: trie[place]{}.Edit(),
+		orphans: map[chain.BlockNo][]*held[S]{},
 	}
 }
 
@@ -72,6 +77,10 @@ func (v *volatile[S]) add(b chain.Block, linked bool) *held[S] {
 	v.kids[prev] = append(v.kids[prev], h)
 	if len(v.kids[h.hash()]) == 0 {
 		heap.Push(&v.leaves, h)
+	}
+	if !linked {
+		n := b.Header.BlockNo()
+		v.orphans[n] = append(v.orphans[n], h)
 	}
 	v.bytes += blockBytes(b)
 	v.headerBytes += len(b.Header.Bytes())
@@ -101,6 +110,7 @@ func (v *volatile[S]) dropBody(h *held[S]) {
 func (v *volatile[S]) link(h *held[S]) {
 	if !h.linked {
 		h.linked = true
+		v.forgetOrphan(h)
 		v.show(h)
 	}
 }
@@ -119,6 +129,9 @@ func (v *volatile[S]) remove(h *held[S]) {
 	}
 	if h.leaf >= 0 {
 		heap.Remove(&v.leaves, h.leaf)
+	}
+	if !h.linked {
+		v.forgetOrphan(h)
 	}
 	delete(v.by, h.hash())
 	v.bytes -= blockBytes(h.block)
@@ -142,6 +155,21 @@ func (v *volatile[S]) removeTree(h *held[S], gone func(*held[S])) {
 	}
 }
 
+func (v *volatile[S]) forgetOrphan(h *held[S]) {
+	n := h.block.Header.BlockNo()
+	v.orphans[n] = slices.DeleteFunc(v.orphans[n], func(o *held[S]) bool { return o == h })
+	if len(v.orphans[n]) == 0 {
+		delete(v.orphans, n)
+	}
+}
+
+// removeOrphans takes out the blocks with a number that are not linked, and all after them.
+func (v *volatile[S]) removeOrphans(n chain.BlockNo, gone func(*held[S])) {
+	for len(v.orphans[n]) > 0 {
+		v.removeTree(v.orphans[n][0], gone)
+	}
+}
+
 // tips are the blocks without successors at and after h.
 func (v *volatile[S]) tips(h *held[S]) []*held[S] {
 	var out []*held[S]
@@ -160,6 +188,7 @@ func (v *volatile[S]) tips(h *held[S]) []*held[S] {
 
 // evict takes out blocks, in the order of the leaves, until staging can meet the limits, and shows each to gone.
 func (v *volatile[S]) evict(gone func(*held[S])) {
+	v.evictSpare(gone)
 	for len(v.by) > v.max || v.headerBytes > v.bytesMax || v.staged+int64(v.bytes-v.bytesMax) > v.stagedMax {
 		h := v.leaves.all[0]
 		gone(h)

@@ -24,6 +24,17 @@ func TestForksThatTheAnchorPassesAreDropped(t *testing.T) {
 	require.NotContains(t, inOneRound(t, s, run(tipOf(ours), 5, "more")...), undecided, "the anchor passes one in its own round")
 }
 
+func TestOrphansThatTheAnchorPassesAreDropped(t *testing.T) {
+	ours, lost := run(genesis, 9, "ours"), run(genesis, 6, "lost")
+	s := stepped(t, config(store.NewMemory()), slices.Concat(lost[2:4], lost[5:], ours[:7])...)
+	require.True(t, has(t.Context(), s.c, lost[2]), "the anchor is block 2")
+	inOneRound(t, s, ours[7])
+	for i, want := range map[int]bool{2: false, 3: false, 5: true} {
+		require.Equal(t, want, has(t.Context(), s.c, lost[i]), i)
+	}
+	require.Len(t, s.vol.orphans, 1)
+}
+
 func TestRollbackLosesAllAfterTheFirstBlockThatDoesNotFit(t *testing.T) {
 	cfg, first := config(store.NewMemory()), after(genesis, "first")
 	cfg.VolatileBytesMax, cfg.StagedBytesMax = 2000, 10_000
