@@ -23,6 +23,7 @@ type erasedChain interface {
 	BetterChain(a, b chain.Fragment) bool
 	CheckHeader(h *chain.Header) error
 	K() int
+	VolatileMax() int
 	Switches(tx *stm.Tx) []Event
 	Declined(tx *stm.Tx) []Event
 	Snapshot(tx *stm.Tx) chain.Tip

@@ -8,6 +8,9 @@ import (
 // K returns Config.K.
 func (c *Chain[S]) K() int { return c.db.K() }
 
+// VolatileMax returns Config.VolatileMax, or its default. No fork with more blocks can win.
+func (c *Chain[S]) VolatileMax() int { return c.db.VolatileMax() }
+
 // CheckHeader returns the result of Config.CheckHeader, or nil if that is not set.
 func (c *Chain[S]) CheckHeader(h *chain.Header) error { return c.db.CheckHeader(h) }
 
@@ -23,6 +26,8 @@ func (c *Chain[S]) Selected(tx *stm.Tx) (chain.Fragment, S) {
 }
 
 func (c *database[S]) K() int { return c.cfg.K }
+
+func (c *database[S]) VolatileMax() int { return c.cfg.VolatileMax }
 
 func (c *database[S]) CheckHeader(h *chain.Header) error {
 	if c.cfg.CheckHeader == nil {

@@ -23,8 +23,9 @@ type Candidate struct {
 	progress *stm.Var[Progress] // nil without ClientConfig.TrackProgress
 }
 
-// Progress says why a candidate is not growing.
+// Progress says how far a peer's chain goes, and why its candidate is not growing.
 type Progress struct {
+	Tip  chain.Tip     // of the peer's chain, as it has last announced without proof; zero before its first step
 	Idle bool          // the peer has said that it has no further header
 	Held *chain.Header // the next header, while ClientConfig.CheckLink makes it wait
 }

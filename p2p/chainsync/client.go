@@ -21,6 +21,8 @@ type client struct {
 	has  chain.Fragment // what mine holds: nobody else writes it
 	tip  chain.Tip      // of the peer's chain, as it said last
 
+	ahead int // the most that the candidate has been allowed to be ahead
+
 	oldest chain.BlockNo // the lowest block that the peer is known to store
 	probed chain.Point   // where the last step of explainMiss led
 }
@@ -32,7 +34,7 @@ func Follow(ctx context.Context, c p2p.Conn, cfg ClientConfig) error {
 		return err
 	}
 	idle, s := NewInitiator(ctx, excusingQuiet(c))
-	cl := &client{cfg: cfg, s: s, oldest: math.MaxUint64}
+	cl := &client{cfg: cfg, s: s, ahead: cfg.Ahead, oldest: math.MaxUint64}
 	cl.mine = &Candidate{peer: c.Peer, fragment: stm.NewVar(chain.Fragment{}).Label("chainsync.candidate")}
 	if cfg.TrackProgress {
 		cl.mine.progress = stm.NewVar(Progress{}).Label("chainsync.progress")
@@ -152,18 +154,19 @@ func (c *client) ask(ctx context.Context, pipe InitiatorIdlePipeline) (Initiator
 	if !pipe.Room() || c.s.Outstanding() >= c.behind() {
 		return pipe, nil
 	}
-	var want int
+	var want room
 	var err error
 	if c.s.Outstanding() > 0 {
 		want, err = stm.Query(ctx, c.wanted)
 	} else {
-		want, err = p2p.Wait(ctx, c.s, func(tx *stm.Tx) int {
-			n := c.wanted(tx)
-			tx.Check(n > 0)
-			return n
+		want, err = p2p.Wait(ctx, c.s, func(tx *stm.Tx) room {
+			r := c.wanted(tx)
+			tx.Check(r.requests > 0)
+			return r
 		})
 	}
-	for err == nil && pipe.Room() && c.s.Outstanding() < want {
+	c.ahead = max(c.ahead, want.ahead)
+	for err == nil && pipe.Room() && c.s.Outstanding() < want.requests {
 		pipe, err = pipe.RequestNext()
 	}
 	return pipe, err
@@ -178,13 +181,19 @@ func (c *client) behind() int {
 	return int(min(c.tip.BlockNo-theirs, aheadHigh))
 }
 
-// wanted is how many requests should be under way.
-func (c *client) wanted(tx *stm.Tx) int {
-	theirs, most := c.has.Tip().BlockNo, c.cfg.Selection(tx).Tip().BlockNo+chain.BlockNo(c.cfg.Ahead)
-	if theirs >= most {
-		return 0
+// room is how many requests should be under way, and how far ahead they may take the candidate.
+type room struct{ requests, ahead int }
+
+func (c *client) wanted(tx *stm.Tx) room {
+	theirs, ours, ahead := c.has.Tip().BlockNo, c.cfg.Selection(tx).Tip().BlockNo, c.cfg.Ahead
+	if c.cfg.ReadOn != nil && theirs >= ours+chain.BlockNo(ahead) {
+		ahead = min(max(ahead, c.cfg.ReadOn(tx, c.has)), math.MaxInt-c.cfg.K)
 	}
-	return min(c.behind(), int(min(most-theirs, aheadHigh)))
+	most := ours + chain.BlockNo(ahead)
+	if theirs >= most {
+		return room{}
+	}
+	return room{min(c.behind(), int(min(most-theirs, aheadHigh))), ahead}
 }
 
 // togetherMax is how many headers are taken at a time, if they are here.
@@ -214,7 +223,7 @@ func (c *client) take(ctx context.Context, pipe InitiatorIdlePipeline) (Initiato
 		return m.Next, c.backward(ctx, m.To)
 	case *InitiatorIdlePipelineAwaitReply:
 		if c.cfg.TrackProgress {
-			err = stm.Do(ctx, func(tx *stm.Tx) error { c.mine.setProgress(tx, Progress{Idle: true}); return nil })
+			err = stm.Do(ctx, func(tx *stm.Tx) error { c.mine.setProgress(tx, Progress{Tip: c.tip, Idle: true}); return nil })
 		}
 		return m.Next, err
 	default: // nothing, with err: steps forward were taken above
@@ -281,7 +290,7 @@ func (c *client) admit(ctx context.Context, h *chain.Header) error {
 		var later *Later
 		switch {
 		case err == nil:
-			return c.set(ctx, next.Trim(c.cfg.K+c.cfg.Ahead))
+			return c.set(ctx, next.Trim(c.cfg.K+c.ahead))
 		case errors.As(err, &later): // also if ctx has ended meanwhile, which the wait says
 		case ctx.Err() != nil:
 			return err
@@ -301,7 +310,10 @@ func (c *client) awaitLinkCheck(ctx context.Context, h *chain.Header) (linkCheck
 	check, err := stm.Atomically(ctx, func(tx *stm.Tx) (linkCheck, error) {
 		return stm.Select(tx,
 			func(tx *stm.Tx) (linkCheck, error) { return c.cfg.CheckLink(tx, c.has, h), nil },
-			func(tx *stm.Tx) (linkCheck, error) { c.mine.setProgress(tx, Progress{Held: h}); return nil, nil })
+			func(tx *stm.Tx) (linkCheck, error) {
+				c.mine.setProgress(tx, Progress{Tip: c.tip, Held: h})
+				return nil, nil
+			})
 	})
 	if check != nil || err != nil {
 		return check, err
@@ -328,7 +340,7 @@ func (c *client) set(ctx context.Context, next chain.Fragment) error {
 	c.has = next
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		c.mine.fragment.Set(tx, next)
-		c.mine.setProgress(tx, Progress{})
+		c.mine.setProgress(tx, Progress{Tip: c.tip})
 		return nil
 	})
 }

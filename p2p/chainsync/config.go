@@ -32,6 +32,10 @@ type ClientConfig struct {
 	// needs in tx, where it may wait, and returns the check itself, which runs outside.
 	CheckLink func(tx *stm.Tx, candidate chain.Fragment, h *chain.Header) func(context.Context) error
 
+	// ReadOn, if set, is asked once a candidate is Ahead blocks ahead. It returns how far this one may be
+	// ahead instead, as for a chain of light blocks that may yet outweigh ours. A lower result changes nothing.
+	ReadOn func(tx *stm.Tx, candidate chain.Fragment) int
+
 	// TrackProgress keeps [Candidate.Progress] current.
 	TrackProgress bool
 }

@@ -20,7 +20,7 @@
 // # Candidates
 //
 // A candidate shares our chain's prefix up to the intersection. The client stops asking when it is more than Ahead blocks ahead of our
-// selection, and keeps only the newest K+Ahead headers; nothing a peer does makes it longer. A rollback by more than K, or to a point that is
+// selection, and keeps only the newest K+Ahead headers; only ClientConfig.ReadOn makes it longer. A rollback by more than K, or to a point that is
 // not on the candidate, is a violation, marked p2p.ErrUnproven since the peer's K may differ. A peer that shares no point with us (it is still syncing, or on a fork deeper than K) is
 // asked again after RetryEvery, and has no candidate meanwhile. ClientConfig.DeepFork hears of such forks.
 //

@@ -38,7 +38,7 @@ func TestProgressSaysWhyACandidateRests(t *testing.T) {
 		}
 		during(t, cfg, serving(theirs), func(ctx context.Context) error {
 			progress, length := settled(ctx, t, cfg.Candidates)
-			require.Equal(t, Progress{Idle: track}, progress)
+			require.Equal(t, map[bool]Progress{true: {Tip: all.At(0).Tip(), Idle: true}}[track], progress)
 			require.Equal(t, 1, length)
 
 			require.NoError(t, theirs.set(ctx, all))
@@ -49,11 +49,28 @@ func TestProgressSaysWhyACandidateRests(t *testing.T) {
 
 			allowed.Store(ctx, 3)
 			progress, length = settled(ctx, t, cfg.Candidates)
-			require.Zero(t, progress, "only Ahead stops it now")
+			require.Equal(t, map[bool]Progress{true: {Tip: all.Tip()}}[track], progress, "only Ahead stops it now")
 			require.Equal(t, 2, length)
 			return nil
 		})
 	}
+}
+
+func TestReadOnLetsACandidateGrowAndKeepItsAnchor(t *testing.T) {
+	allowed, cfg := stm.NewVar(0), clientOf(newNode(chainUpTo(0)))
+	cfg.Ahead = 2
+	cfg.ReadOn = func(tx *stm.Tx, candidate chain.Fragment) int {
+		require.GreaterOrEqual(t, candidate.Len(), cfg.Ahead)
+		return allowed.Get(tx)
+	}
+	during(t, cfg, serving(newNode(chainUpTo(40))), func(ctx context.Context) error {
+		for _, c := range []struct{ allowed, want int }{{0, 2}, {30, 30}, {0, 30}} {
+			allowed.Store(ctx, c.allowed)
+			_, length := settled(ctx, t, cfg.Candidates)
+			require.Equal(t, c.want, length)
+		}
+		return nil
+	})
 }
 
 // The peer is idle, loses its candidate by a rollback, and is found again.

@@ -168,7 +168,7 @@ func TestCheckLinkGetsTheParent(t *testing.T) {
 			p.extend(p.ours, c.own, 1)
 			p.extend(p.theirs, 12, 0)
 			p.connect()
-			assert.Equal(t, 12, p.heightAfter(time.Second), c)
+			assert.Equal(t, 12, p.heightAfter(11*time.Second), c)
 			assert.GreaterOrEqual(t, checked, 12-c.shared, c)
 		})
 	}
@@ -200,13 +200,13 @@ func TestHoldsBackOnlyBeforeADeepRollback(t *testing.T) {
 }
 
 func TestForkWithoutRoomNamesTheSetting(t *testing.T) {
-	for staged, height := range map[int64]int{0: 6, 2 << 20: 7} {
+	for staged, height := range map[int64]int{1: 6, 0: 7} {
 		withPair(t, chainsel.Config[int]{K: 8, VolatileBytesMax: 700_000, StagedBytesMax: staged}, func(p *pair) {
 			p.extend(p.ours, 6, 0)
 			p.extend(p.theirs, 7, 200_000)
 			p.connect()
 			assert.Equal(t, height, p.heightAfter(10*time.Second))
-			if staged > 0 {
+			if staged == 0 {
 				assert.NoError(t, p.failures)
 				return
 			}

@@ -4,6 +4,21 @@
 // parent, and [Relay.HoldsBack] tells a block producer when to wait.
 // docs/guides/build-a-node-from-modules.md shows a whole node.
 //
+// # The first sync
+//
+// A block that is K deep is final, so a node that took the first chain to arrive could end on a minority's
+// fork for good. The relay therefore fetches a chain at most K blocks past its fork with the chain of a
+// trusted peer, which under mesh.Run is a dialled one, until it has beaten that chain. HoldsBack is true
+// meanwhile. A node that is over K blocks behind first waits 10 s for further peers.
+//
+// Headers are read up to K+64 blocks beyond our tip. While a trusted peer's chain is no better than ours,
+// they are read up to chainsel.Config.VolatileMax. If two chains both go further, the one that is better by
+// over a block wins. Otherwise the higher announced tip decides between trusted peers, and a public peer loses.
+//
+// Each second of waiting is charged to the trusted peers that owe headers or bodies. A header that is
+// higher than any before earns back 20 ms, and a further body earns back everything. A peer that owes a
+// minute is ignored for an hour, though its chain may still be fetched.
+//
 // # Concurrency
 //
 // Make one relay per chain, and one session per pool. They serve all peers together, so that a block
@@ -19,8 +34,8 @@
 // A session that cannot bring a peer's chain ends with the reason, which mesh.Config.Tracer receives. It
 // blames nobody, and mesh.Run opens it again:
 //
-//   - a *chainsync.DeepForkError: the chains fork more than K blocks back, so the nodes stay apart;
-//   - [ErrLookahead]: the peer's chain wins, if at all, more than K+64 blocks beyond our tip;
+//   - a *chainsync.DeepForkError: the chains fork more than K blocks back, or have different geneses, so the nodes stay apart;
+//   - [ErrLookahead]: the peer's chain wins, if at all, beyond the headers that are read;
 //   - chainsel.ErrLimit: the fork exceeds chainsel.Config.VolatileBytesMax and StagedBytesMax, or VolatileMax;
 //   - chainsel.ErrNotFound: the peer has pruned blocks that this node needs, or has declined them for 30 s;
 //   - a header is more than 30 s early by Config.SlotStart.
@@ -30,6 +45,7 @@
 // The limits are the defaults of packages chainsync, blockfetch and txsubmission. Use those directly
 // to change them. A transaction over 256 KiB is never relayed, even if the pool accepts it.
 //
-// A node that is more than K blocks behind makes final the chain that arrives first, even if another
-// peer has a better one. Transactions travel in their order of arrival, whatever their fees.
+// The first sync protects against honest strays. A node follows a trusted peer that lies about its tip, or
+// whose rivals connect late or are silent for a minute. Transactions travel in their order of arrival,
+// whatever their fees.
 package relay

@@ -18,7 +18,16 @@ import (
 // would notice that the peer has left that chain.
 const earlyMax = 30 * time.Second
 
+// trustPause is the time between two looks at a peer's trust during a catch-up.
+const trustPause = time.Second
+
 func (b *blocks) followHeaders(ctx context.Context, c p2p.Conn) error {
+	defer func() {
+		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // it does not wait
+			b.setEssential(tx, c.Peer, false)
+			return nil
+		})
+	}()
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		err := s.Daemon(ctx, "progress", func(ctx context.Context, ready func()) error {
 			ready()
@@ -27,7 +36,47 @@ func (b *blocks) followHeaders(ctx context.Context, c p2p.Conn) error {
 		if err != nil {
 			return err
 		}
+		err = s.Daemon(ctx, "trust", func(ctx context.Context, ready func()) error {
+			ready()
+			return b.watchTrust(ctx, c)
+		})
+		if err != nil {
+			return err
+		}
 		return b.follow(ctx, c)
+	})
+}
+
+// watchTrust notes a peer's trust where no header does: at the intersection, and during a catch-up. A slow peer
+// sends its first header late, and a peer that connects first may have sent its last before our own dial succeeds.
+func (b *blocks) watchTrust(ctx context.Context, c p2p.Conn) error {
+	for first := true; ; first = false {
+		err := stm.Do(ctx, func(tx *stm.Tx) error {
+			tx.Check(first || b.stage.Get(tx) != current)
+			tx.Check(b.candidateOf(tx, c.Peer) != nil)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		b.noteTrust(ctx, c)
+		if err := env.Sleep(ctx, trustPause); err != nil {
+			return err
+		}
+	}
+}
+
+// noteTrust records whether a peer is trusted, which may change during a session.
+func (b *blocks) noteTrust(ctx context.Context, c p2p.Conn) {
+	trusted := c.IsTrusted(ctx)
+	_ = stm.Do(ctx, func(tx *stm.Tx) error { // it does not wait
+		b.setEssential(tx, c.Peer, trusted)
+		if trusted {
+			b.enrol(tx, c.Peer)
+		} else {
+			b.dismiss(tx, c.Peer)
+		}
+		return nil
 	})
 }
 
@@ -42,7 +91,6 @@ type following struct {
 func (b *blocks) follow(ctx context.Context, c p2p.Conn) error {
 	ctx, cancel := env.WithCancel(ctx)
 	defer cancel()
-	defer b.setEssential(ctx, c.Peer, false)
 	f := &following{blocks: b, conn: c, cancel: cancel}
 	config := chainsync.ClientConfig{
 		Candidates: b.candidates,
@@ -52,6 +100,9 @@ func (b *blocks) follow(ctx context.Context, c p2p.Conn) error {
 		Check:      f.check,
 		DeepFork:   func(_ context.Context, fork *chainsync.DeepForkError) { _ = f.end(fork) },
 		Pruned:     f.pruned,
+
+		ReadOn:        func(tx *stm.Tx, theirs chain.Fragment) int { return b.readLimit(tx, c.Peer, theirs) },
+		TrackProgress: true,
 	}
 	if b.config.CheckLink != nil {
 		config.CheckLink = f.linkCheck
@@ -77,7 +128,7 @@ func (f *following) pruned(_ context.Context, oldest chain.BlockNo) {
 
 // check looks at the time last, so that only a valid header can make the session wait.
 func (f *following) check(ctx context.Context, h *chain.Header) error {
-	f.setEssential(ctx, f.conn.Peer, f.conn.IsTrusted(ctx)) // it may have changed since the session began
+	f.noteTrust(ctx, f.conn)
 	err := f.chain.CheckHeader(h)
 	if err != nil || f.config.SlotStart == nil {
 		return err

@@ -71,7 +71,7 @@ func TestBetterChainIsKeptWhileItsBodiesAreOnlyLate(t *testing.T) {
 
 func TestOnlyTheDecliningPeerIsGivenUp(t *testing.T) {
 	withPair(t, chainsel.Config[int]{K: 8}, func(p *pair) {
-		p.extend(p.theirs, 40, 0)
+		p.extend(p.theirs, 8, 0)
 		r, theirs := relay.New(p.scope, p.ours, relay.Config{}), relay.Blocks(p.scope, p.theirs)
 		other := p.pipe(r.Sessions[0].Start, theirs[0].Serve, p2p.Conn{Peer: "other"})
 		declining := p.pipe(r.Sessions[0].Start, theirs[0].Serve, p2p.Conn{Peer: "declining"})

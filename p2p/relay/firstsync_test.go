@@ -1,0 +1,346 @@
+package relay_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"iter"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/blockfetch"
+	"github.com/synodkit/synod/p2p/chainsync"
+	"github.com/synodkit/synod/p2p/mesh"
+	"github.com/synodkit/synod/p2p/relay"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/sim/simnet"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+const syncK = 20
+
+// firstSync is a simulation of a new node among peers that only serve. The peer "stray" is the nearest.
+type firstSync struct {
+	ctx      context.Context
+	scope    *registry.Scope
+	net      *simnet.Net
+	ours     *chainsel.Chain[int]
+	relay    *relay.Relay
+	failures error
+}
+
+// refusing is a ledger that refuses the body "bad".
+type refusing struct{}
+
+func (refusing) Apply(_ int, b chain.Block) (int, error) {
+	if string(b.Body) == "bad" {
+		return 0, errors.New("bad body")
+	}
+	return 0, nil
+}
+
+func withFirstSync(t *testing.T, script func(*firstSync)) {
+	assert.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			defer s.Stop()
+			net := simnet.New(simnet.Config{DelayBetween: func(a, b p2p.PeerID) func(*rand.Rand) time.Duration {
+				if a == "stray" || b == "stray" {
+					return func(*rand.Rand) time.Duration { return time.Millisecond }
+				}
+				return func(*rand.Rand) time.Duration { return 40 * time.Millisecond }
+			}})
+			f := &firstSync{ctx: ctx, scope: s, net: net}
+			f.ours = f.open(refusing{})
+			f.relay = relay.New(s, f.ours, relay.Config{})
+			script(f)
+			return nil
+		})
+	}).Err)
+}
+
+// open returns a chain whose proofs are its total weight.
+func (f *firstSync) open(ledger chainsel.Ledger[int]) *chainsel.Chain[int] {
+	return must(chainsel.Open(f.ctx, f.scope, chainsel.Config[int]{
+		K: syncK, Ledger: ledger, Store: store.NewMemory(), VolatileMax: 400,
+		CompareHeaders: func(a, b *chain.Header) int { return bytes.Compare(a.Proof(), b.Proof()) },
+	}))
+}
+
+// fill extends a chain by blocks of one body and weight.
+func (f *firstSync) fill(c *chainsel.Chain[int], body string, count int, weight uint32) *chainsel.Chain[int] {
+	for range count {
+		tip := f.tip(c)
+		fields := chain.Fields{
+			Slot: tip.Point.Slot + 1, BlockNo: tip.BlockNo + 1, Prev: tip.Point.Hash,
+			BodyHash: chain.HashOf([]byte(body)), BodySize: uint32(len(body)),
+		}
+		proof := binary.BigEndian.AppendUint32(nil, weight*uint32(fields.BlockNo))
+		must(must(c.AddBlock(f.ctx, chain.Block{Header: chain.NewHeader(fields, proof), Body: []byte(body)})).Wait(f.ctx))
+	}
+	return c
+}
+
+func (f *firstSync) chain(body string, count int, weight uint32) *chainsel.Chain[int] {
+	return f.fill(f.open(new(member)), body, count, weight)
+}
+
+func (f *firstSync) tip(c *chainsel.Chain[int]) chain.Tip { return must(stm.Query(f.ctx, c.Tip)) }
+func (f *firstSync) holdsBack() bool                      { return must(stm.Query(f.ctx, f.relay.HoldsBack)) }
+func (f *firstSync) pass(d time.Duration)                 { must(0, env.Sleep(f.ctx, d)) }
+
+func (f *firstSync) join(id p2p.PeerID, config mesh.Config) {
+	config.Network = must(f.net.Join(f.ctx, id, simnet.NodeConfig{}))
+	f.scope.Go("mesh", func(ctx context.Context) error { return mesh.Run(ctx, config) })
+}
+
+// start connects the new node.
+func (f *firstSync) start(dial ...string) {
+	trace := func(_ context.Context, e mesh.Failed) { f.failures = errors.Join(f.failures, e.Err) }
+	f.join("ours", mesh.Config{Sessions: f.relay.Sessions, Dial: dial, Tracer: trace})
+}
+
+// pace is how long a peer takes for each header and each body.
+type pace struct{ header, body time.Duration }
+
+const never = 24 * time.Hour
+
+// serve starts a peer, which dials the new node.
+func (f *firstSync) serve(id p2p.PeerID, c *chainsel.Chain[int], p pace) {
+	headers := func(ctx context.Context, conn p2p.Conn) error {
+		follower := must(c.NewFollower(ctx))
+		defer follower.Close(ctx)
+		return chainsync.Serve(ctx, conn, follower)
+	}
+	bodies := func(ctx context.Context, conn p2p.Conn) error {
+		return blockfetch.Serve(ctx, conn, slowBodies{c, p.body})
+	}
+	if p.header > 0 {
+		headers = func(ctx context.Context, conn p2p.Conn) error { return serveSlowly(ctx, conn, c, p.header) }
+	}
+	f.join(id, mesh.Config{Dial: []string{"ours"}, Sessions: []mesh.Session{
+		{Protocol: chainsync.Protocol(), Serve: headers},
+		{Protocol: blockfetch.Protocol(), Serve: bodies},
+	}})
+}
+
+// serveSlowly serves the headers from the genesis on, each after a pause. It never says that it has no more.
+func serveSlowly(ctx context.Context, conn p2p.Conn, c *chainsel.Chain[int], pause time.Duration) error {
+	idle, s := chainsync.NewResponder(ctx, conn)
+	defer s.Close(time.Second)
+	for sent := chain.BlockNo(0); ; {
+		m, err := idle.Recv()
+		switch m := m.(type) {
+		case *chainsync.ResponderIdleFindIntersect:
+			if m.Points[len(m.Points)-1] == (chain.Point{}) {
+				idle, err = m.Next.IntersectFound(&chainsync.MsgIntersectFound{})
+			} else {
+				idle, err = m.Next.IntersectNotFound()
+			}
+		case *chainsync.ResponderIdleRequestNext:
+			if err := env.Sleep(ctx, pause); err != nil {
+				return err
+			}
+			sent++
+			if sent > must(stm.Query(ctx, c.Tip)).BlockNo {
+				return env.Sleep(ctx, never)
+			}
+			idle, err = m.Next.RollForward(&chainsync.MsgRollForward{Header: must(c.At(ctx, sent)), Tip: must(stm.Query(ctx, c.Tip))})
+			if err == nil {
+				err = s.Flush()
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// slowBodies pauses before each range.
+type slowBodies struct {
+	blockfetch.Source
+	pause time.Duration
+}
+
+func (s slowBodies) Range(ctx context.Context, from, to chain.Point) iter.Seq2[chain.Block, error] {
+	_ = env.Sleep(ctx, s.pause)
+	return s.Source.Range(ctx, from, to)
+}
+
+func TestNewNodeEndsOnTheBestChainOfItsDialledPeers(t *testing.T) {
+	both := []string{"best", "stray"}
+	for name, c := range map[string]struct {
+		stray  int
+		weight uint32 // of the stray's blocks; those of the best chain weigh 10
+		late   time.Duration
+		pace   pace
+		dial   []string
+	}{
+		"the stray ends within the lookahead": {stray: 50, weight: 10, dial: both},
+		"the higher tip decides":              {stray: 150, weight: 10, dial: both},
+		"the weight decides before the tip":   {stray: 300, weight: 5, dial: both},
+		"a public peer's tip decides nothing": {stray: 300, weight: 10, dial: both[:1]},
+		"the best peer is late":               {stray: 50, weight: 10, late: 5 * time.Second, dial: both},
+		"its headers take over a minute":      {stray: 50, weight: 10, pace: pace{header: 600 * time.Millisecond}, dial: both},
+		"its bodies take minutes":             {stray: 150, weight: 10, pace: pace{body: 40 * time.Second}, dial: both},
+		"an address is dead":                  {dial: []string{"best", "dead"}},
+	} {
+		withFirstSync(t, func(f *firstSync) {
+			best := f.chain("best", 200, 10)
+			f.serve("stray", f.chain("stray", c.stray, c.weight), pace{})
+			f.start(c.dial...)
+			f.pass(c.late)
+			f.serve("best", best, c.pace)
+			f.pass(10 * time.Minute)
+			assert.Equal(t, f.tip(best).String(), f.tip(f.ours).String(), name)
+			assert.False(t, f.holdsBack(), name)
+		})
+	}
+}
+
+func TestOnlyANodeThatIsOverKBehindWaitsForLatecomers(t *testing.T) {
+	withFirstSync(t, func(f *firstSync) {
+		theirs := f.chain("a", syncK, 1)
+		f.serve("a", theirs, pace{})
+		f.start("a")
+		f.pass(time.Second)
+		assert.Equal(t, f.tip(theirs), f.tip(f.ours))
+		for range 2 { // each catch-up has its wait
+			before := f.tip(f.ours)
+			must(0, f.net.Clog(f.ctx, "a", "ours"))
+			f.fill(theirs, "a", 3*syncK, 1)
+			must(0, f.net.Unclog(f.ctx, "a", "ours"))
+			f.pass(9 * time.Second)
+			assert.LessOrEqual(t, f.tip(f.ours).BlockNo, before.BlockNo+syncK)
+			f.pass(3 * time.Second)
+			assert.Equal(t, f.tip(theirs), f.tip(f.ours))
+		}
+	})
+}
+
+func TestLaggingDialledPeerIsWaitedForAMinute(t *testing.T) {
+	for name, c := range map[string]struct {
+		body string
+		pace pace
+	}{
+		"silent":                 {"other", pace{header: never}},
+		"slow on the same chain": {"good", pace{header: 20 * time.Second}},
+		"slow on another chain":  {"other", pace{header: 20 * time.Second}},
+		"without bodies":         {"other", pace{body: never}},
+	} {
+		withFirstSync(t, func(f *firstSync) {
+			good := f.chain("good", 200, 1)
+			f.serve("good", good, pace{})
+			f.serve("lagging", f.chain(c.body, 300, 1), c.pace)
+			f.start("good", "lagging")
+			f.pass(55 * time.Second)
+			assert.True(t, f.holdsBack(), name)
+			assert.GreaterOrEqual(t, int(f.tip(f.ours).BlockNo), syncK, "%s: blocks that make nothing final are fetched", name)
+			assert.LessOrEqual(t, int(f.tip(f.ours).BlockNo), syncK+2, name)
+			f.pass(35 * time.Second)
+			assert.Equal(t, f.tip(good), f.tip(f.ours), name)
+			assert.False(t, f.holdsBack(), name)
+		})
+	}
+}
+
+func TestInvalidChainOfADialledPeerIsNotWaitedFor(t *testing.T) {
+	withFirstSync(t, func(f *firstSync) {
+		good := f.chain("good", 200, 1)
+		f.serve("good", good, pace{})
+		f.serve("stray", f.chain("bad", 300, 1), pace{})
+		f.start("good", "stray")
+		f.pass(20 * time.Second)
+		assert.Equal(t, f.tip(good), f.tip(f.ours))
+	})
+}
+
+func TestPublicPeerIsNotWaitedFor(t *testing.T) {
+	for _, p := range []pace{{header: 20 * time.Second}, {body: never}} {
+		withFirstSync(t, func(f *firstSync) {
+			good := f.chain("good", 200, 1)
+			f.serve("good", good, pace{})
+			f.serve("stray", f.chain("stray", 300, 1), p)
+			f.start("good")
+			f.pass(20 * time.Second)
+			assert.Equal(t, f.tip(good), f.tip(f.ours), p)
+			assert.False(t, f.holdsBack(), p)
+		})
+	}
+}
+
+func TestWithholdingPeerStopsAProducerForAMinuteInAnHour(t *testing.T) {
+	withFirstSync(t, func(f *firstSync) {
+		f.fill(f.ours, "ours", syncK/2, 1)
+		f.serve("a", f.chain("a", syncK, 1), pace{body: never})
+		f.start("a")
+		for _, c := range []struct {
+			after time.Duration
+			want  bool
+		}{{59 * time.Second, true}, {3 * time.Second, false}, {59 * time.Minute, false}, {90 * time.Second, true}, {time.Minute, false}} {
+			f.pass(c.after)
+			assert.Equal(t, c.want, f.holdsBack(), c.after)
+		}
+	})
+}
+
+// Each chain beats the next: the first two by their tips, and the last by over a block.
+func TestChainsThatBeatEachOtherInACircleStopNoSync(t *testing.T) {
+	withFirstSync(t, func(f *firstSync) {
+		f.serve("a", f.chain("a", 300, 1000), pace{})
+		f.serve("b", f.chain("b", 250, 1007), pace{})
+		f.serve("c", f.chain("c", 200, 1014), pace{})
+		f.start("a", "b", "c")
+		f.pass(50 * time.Second)
+		assert.EqualValues(t, syncK, f.tip(f.ours).BlockNo)
+		f.pass(time.Minute)
+		assert.GreaterOrEqual(t, int(f.tip(f.ours).BlockNo), 200)
+		assert.False(t, f.holdsBack())
+	})
+}
+
+func TestOnlyADialledPeersLightChainIsReadOn(t *testing.T) {
+	for name, c := range map[string]struct {
+		weight uint32 // of our one block
+		dial   []string
+		wins   bool
+	}{
+		"dialled":            {300, []string{"light"}, true},
+		"public":             {300, nil, false},
+		"beyond VolatileMax": {450, []string{"light"}, false},
+	} {
+		withFirstSync(t, func(f *firstSync) {
+			light := f.chain("light", 500, 1)
+			f.fill(f.ours, "heavy", 1, c.weight)
+			f.serve("light", light, pace{})
+			f.start(c.dial...)
+			f.pass(45 * time.Second)
+			assert.Equal(t, c.wins, f.tip(light) == f.tip(f.ours), name)
+			assert.Equal(t, !c.wins, errors.Is(f.failures, relay.ErrLookahead), name)
+		})
+	}
+}
+
+func TestPeerWithShortSessionsIsSyncedFrom(t *testing.T) {
+	withFirstSync(t, func(f *firstSync) {
+		theirs := f.chain("a", 200, 1)
+		f.serve("a", theirs, pace{})
+		f.start("a")
+		for range 6 {
+			f.pass(4 * time.Second)
+			must(0, f.net.Part(f.ctx, "a"))
+			f.pass(20 * time.Second)
+			must(0, f.net.Heal(f.ctx))
+		}
+		assert.Equal(t, f.tip(theirs), f.tip(f.ours))
+	})
+}
