@@ -49,8 +49,7 @@ func startWith(ctx context.Context, s *registry.Scope, st store.Store, genesis c
 	}
 	c, err := chainsel.Open(ctx, s, chainsel.Config[State]{
 		Genesis: genesis.Tip(), Initial: initial, Ledger: payments, Store: st, K: k,
-		CheckHeader:    schedule.CheckHeader,
-		StagedBytesMax: 2 * k * chain.BodyBytesMax,
+		CheckHeader: schedule.CheckHeader,
 	})
 	if err != nil {
 		return nil, err
