@@ -3,6 +3,7 @@ package tidy
 import (
 	"go/ast"
 	"go/token"
+	"path"
 )
 
 func protocolRule() Rule {
@@ -10,7 +11,7 @@ func protocolRule() Rule {
 		Name:  "protocol",
 		Holds: "protocol packages wait in transactions: no sync, sync/atomic, channel or select",
 		Node: func(p *Pass, f *File, n ast.Node) {
-			if what := lowLevel(n); what != "" && p.Policy.Binds("protocol", f.Pkg.Dir) && !p.Allows(f, what) {
+			if what := lowLevel(n); what != "" && p.Policy.Binds("protocol", f.Pkg.Dir) && !p.Allows(f, path.Base(f.Path)) {
 				p.Report(f, n.Pos(), "%s in a protocol package: keep state in stm.Vars, wait in a transaction, hand over through a queue of Vars", what)
 			}
 		},

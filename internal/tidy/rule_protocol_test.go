@@ -16,6 +16,8 @@ func protocolPlants() map[string][]plant {
 		{name: "no protocol package", tree: "-- stm/x.go --\npackage stm\nimport \"sync\"\nfunc f(c chan int) { c <- 1 }\n"},
 		{name: "arithmetic", tree: in(`func f(a, b int) bool { return a < -b && &a != nil }`)},
 		{name: "test", tree: "-- p2p/x_test.go --\npackage p2p\nimport \"sync\"\n"},
+		{name: "named file", policy: plantPolicy + "allow protocol p2p/chainsync x.go # a cache\n",
+			tree: in(`import "sync/atomic"`) + "-- p2p/chainsync/y.go --\npackage chainsync\nimport \"sync\"\n", want: []string{"p2p/chainsync/y.go:2: import sync"}},
 		{name: "named adapter", policy: plantPolicy + "allow protocol p2p/libp2p * # a leaf adapter blocks in the operating system\n",
 			tree: "-- p2p/libp2p/x.go --\npackage libp2p\nimport \"sync\"\n"},
 	}}
