@@ -48,11 +48,12 @@ type Config struct {
 // Attachment is the part of one node that runs Config.Attach.
 type Attachment struct {
 	cfg     Config
+	pacer   pacer
 	current stm.Var[*network] // nil between two calls
 }
 
 // New returns an attachment that is not running yet.
-func New(c Config) *Attachment { return &Attachment{cfg: c} }
+func New(c Config) *Attachment { return &Attachment{cfg: c, pacer: newPacer()} }
 
 // Run calls Config.Attach, and again after each failure, until ctx ends.
 func (a *Attachment) Run(ctx context.Context) error {

@@ -32,7 +32,7 @@ func (a *Attachment) runSessions(ctx context.Context, n *network, sessions []mes
 			sessions[i].Start = aborting(abort, id, a.limited(id, a.cfg.Accounts.Count(id)(x.Start)))
 		}
 		if x.Serve != nil {
-			sessions[i].Serve = aborting(abort, id, a.limited(id, a.cfg.Accounts.Meter(id)(x.Serve)))
+			sessions[i].Serve = aborting(abort, id, a.limited(id, a.cfg.Accounts.Meter(id)(a.pacer.paced(x.Serve))))
 		}
 	}
 	if started > streamsMax { // each holds a stream, so the surplus would never run
