@@ -1,5 +1,5 @@
 # docker build -t synod:local --build-arg MAIN=./cmd/synod .
-# docker build -t synod-testnet:local .
+# docker build -t testnet:local .
 # docker build -t synod-assure:local --build-arg MAIN=./examples/assure .
 FROM golang:1.26 AS build
 ARG MAIN=./examples/testnet

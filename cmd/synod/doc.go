@@ -7,6 +7,5 @@
 //	synod init --app-version 1 --out net   # then: synod node --home net/node0
 //	synod new mychain                      # a project with a chain of your own, copied from ./starter
 //
-// examples/testnet has the same commands for the coin, with the defaults of the first release. This
-// program has those of package recommended. docs/guides/run-a-testnet.md is the manual.
+// examples/testnet has the same commands for the coin. docs/guides/run-a-testnet.md is the manual.
 package main

@@ -10,7 +10,7 @@ import (
 
 func main() { testnet.Main(program()) }
 
-// program returns examples/stake with the recommended defaults.
+// program returns examples/stake, with encrypted keys and addresses that have a checksum.
 func program() spec.Ledger[kvledger.State, kvledger.Tx] {
 	l := stake.AppV1().SpecFrom(0) // a wallet that uses stake.App knows only version 0
 	l.Name = "synod"

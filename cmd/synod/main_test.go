@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/examples/stake"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -35,8 +37,25 @@ func run(t *testing.T, l ledger, line string, more ...string) string {
 	return out.String()
 }
 
-// plain is the same chain with the defaults of package testnet.
+// plain is a program that only calls testnet.Main.
 func plain() ledger { return stake.App().Spec() }
+
+// withProtocols is a program that lists its protocols.
+func withProtocols(protocols catalog.Catalog) ledger {
+	l := plain()
+	l.Protocols = protocols
+	return l
+}
+
+// ownLottery is Praos under a name that is not built in.
+func ownLottery() catalog.Entry {
+	e, _ := builtin.Catalog().Lookup("praos")
+	e.Name = "lottery"
+	return e
+}
+
+// firstTwo begins with round-robin leaders.
+func firstTwo() ledger { return withProtocols(builtin.Catalog()[:2]) }
 
 // Each program founds a network with its own defaults, which the other then keeps.
 func TestDefaultsApplyOnlyToNewNetworks(t *testing.T) {
@@ -45,10 +64,10 @@ func TestDefaultsApplyOnlyToNewNetworks(t *testing.T) {
 		founder, other ledger
 		consensus      string
 	}{
-		{program(), plain(), "tendermint"},
-		{plain(), program(), "leaderschedule"},
+		{plain(), withProtocols(append(catalog.Catalog{ownLottery()}, builtin.Catalog()...)), "tendermint"},
+		{firstTwo(), program(), "leaderschedule"},
 	} {
-		t.Run(c.founder.Name, func(t *testing.T) {
+		t.Run(c.consensus, func(t *testing.T) {
 			dir := t.TempDir()
 			out := run(t, c.founder, flags, dir, "--until-block=2")
 			require.Contains(t, out, "consensus "+c.consensus)
@@ -66,7 +85,9 @@ func TestInit(t *testing.T) {
 	}{
 		{program(), "", "synod:local", "tendermint", 4},
 		{program(), "--image mine:1 --consensus raft --nodes 3 --epoch-slots 0", "mine:1", "raft", 3},
-		{plain(), "", "synod-testnet:local", "", 3},
+		{plain(), "", "stake:local", "tendermint", 4},
+		{withProtocols(append(builtin.Catalog(), ownLottery())), "", "stake:local", "tendermint", 4},
+		{firstTwo(), "", "stake:local", "leaderschedule", 4},
 	} {
 		for _, target := range []string{"compose", "kubernetes"} {
 			dir := t.TempDir()
@@ -84,19 +105,25 @@ func TestInit(t *testing.T) {
 	}
 }
 
-func TestPraosGetsLongEpochs(t *testing.T) {
+func TestLotteriesGetLongEpochs(t *testing.T) {
+	l := withProtocols(append(builtin.Catalog(), ownLottery()))
+	l.Defaults = spec.Defaults{ProtocolOptions: map[string]spec.Args{"raft": {"epoch-slots": "7"}}}
 	ledgerOf := func(flags string) []byte {
 		dir := t.TempDir()
-		run(t, program(), "init --seed 1 "+flags, "--out", dir)
+		run(t, l, "init --seed 1 "+flags, "--out", dir)
 		g, err := home.ReadGenesis(dir)
 		require.NoError(t, err)
 		return g.Ledger
 	}
-	long, short := ledgerOf("--epoch-slots 43200"), ledgerOf("")
+	long, short := ledgerOf("--epoch-slots 0"), ledgerOf("--epoch-slots 100") // under a lottery, 0 stands for 43,200
 	require.NotEqual(t, long, short)
-	require.Equal(t, long, ledgerOf("--consensus praos"))
-	require.Equal(t, long, ledgerOf("--consensus grandpa-praos"))
-	require.Equal(t, short, ledgerOf("--consensus praos --epoch-slots 100"))
+	for _, flags := range []string{"--consensus praos", "--consensus grandpa-praos", "--consensus lottery"} {
+		require.Equal(t, long, ledgerOf(flags), flags)
+	}
+	for _, flags := range []string{"", "--consensus gasper-8-8", "--consensus praos --epoch-slots 100"} {
+		require.Equal(t, short, ledgerOf(flags), flags)
+	}
+	require.Equal(t, ledgerOf("--epoch-slots 7"), ledgerOf("--consensus raft"))
 }
 
 func TestHelpNamesTheDefaults(t *testing.T) {
@@ -104,15 +131,13 @@ func TestHelpNamesTheDefaults(t *testing.T) {
 	for _, text := range []string{"synod up", "else tendermint", `(default "tendermint")`, `(default "synod:local")`} {
 		require.Contains(t, help, text)
 	}
-	for _, text := range []string{"leaderschedule", "synod-testnet:local", "chosen when"} {
-		require.NotContains(t, help, text)
-	}
+	require.NotContains(t, help, "leaderschedule")
 }
 
 func TestDockerfileBuildsTheDefaultImage(t *testing.T) {
 	file, err := os.ReadFile("../../Dockerfile")
 	require.NoError(t, err)
-	require.Contains(t, string(file), "-t "+program().Defaults.Image+" --build-arg MAIN=./cmd/synod .")
+	require.Contains(t, string(file), "-t "+program().Name+":local --build-arg MAIN=./cmd/synod .")
 	require.Contains(t, string(file), "ARG MAIN=./examples/testnet\n")
 }
 
@@ -121,14 +146,6 @@ func TestImageHasATemporaryDirectory(t *testing.T) {
 	file, err := os.ReadFile("../../Dockerfile")
 	require.NoError(t, err)
 	require.Regexp(t, `(?s)\nRUN mkdir -p -m 1777 /empty/tmp\n.*\nFROM scratch\nCOPY --from=build /empty /\n`, string(file))
-}
-
-// Scripts name the containers of released programs.
-func TestOnlyNewProjectsRenameTheirContainers(t *testing.T) {
-	require.False(t, program().Defaults.UniqueComposeName)
-	source, err := os.ReadFile("starter/main.go")
-	require.NoError(t, err)
-	require.Contains(t, string(source), ".Defaults.UniqueComposeName = true")
 }
 
 func TestInvalidDefaults(t *testing.T) {
@@ -143,15 +160,14 @@ func TestInvalidDefaults(t *testing.T) {
 	}
 }
 
-func TestStoredGasperLeaksForDays(t *testing.T) {
+func TestGasperIsStoredUnderItsOwnName(t *testing.T) {
 	const slow = "gasper-4-4294967296"
 	for _, c := range []struct {
 		founder      ledger
 		flag, stored string
 	}{
-		{program(), "gasper", slow},
+		{program(), "gasper", "gasper"},
 		{program(), "gasper-4-65536", "gasper"},
-		{plain(), "gasper", "gasper"},
 		{plain(), slow, slow},
 	} {
 		initialized, operator, assembled := t.TempDir(), t.TempDir(), t.TempDir()
@@ -167,17 +183,14 @@ func TestStoredGasperLeaksForDays(t *testing.T) {
 	}
 }
 
-func TestRunningGasperKeepsItsLeak(t *testing.T) {
+// Up to v0.8.0, --consensus gasper founded a variant, which the same command must still run.
+func TestRunningGasperKeepsItsVariant(t *testing.T) {
 	long.SkipUnlessWide(t)
-	const flags = "--consensus gasper --nodes 1 --slot 100ms --base-port 0 --dashboard-port 0 --data-dir"
-	for stored, founder := range map[string]ledger{"gasper": plain(), "gasper-4-4294967296": program()} {
-		dir := t.TempDir()
-		run(t, founder, flags, dir, "--until-block=1")
-		var warnings bytes.Buffer
-		require.NoError(t, testnet.Run(t.Context(), program(), append(strings.Fields(flags), dir, "--until-block=4"), io.Discard, &warnings))
-		require.Equal(t, stored == "gasper", strings.Contains(warnings.String(), "keeps the parameters of gasper"))
-		recorded, err := home.ReadConsensus(filepath.Join(dir, home.NodeName(0)))
-		require.NoError(t, err)
-		require.Equal(t, stored, recorded)
-	}
+	const stored, flags = "gasper-4-4294967296", "--nodes 1 --slot 100ms --base-port 0 --dashboard-port 0 --data-dir"
+	dir := t.TempDir()
+	run(t, program(), flags, dir, "--consensus", stored, "--until-block=1")
+	run(t, program(), flags, dir, "--consensus", "gasper", "--until-block=4")
+	recorded, err := home.ReadConsensus(filepath.Join(dir, home.NodeName(0)))
+	require.NoError(t, err)
+	require.Equal(t, stored, recorded)
 }

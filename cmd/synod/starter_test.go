@@ -55,5 +55,4 @@ func TestHelpFitsOnTwoScreens(t *testing.T) {
 	require.Contains(t, local, "\n  new ", "a newcomer looks for it beside up")
 	require.Contains(t, run(t, program(), "completion bash"), "complete -o default")
 	require.Contains(t, run(t, program(), "up --help"), "--until-block")
-	require.Contains(t, run(t, plain(), "--help"), "--until-block")
 }

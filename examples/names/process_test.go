@@ -159,7 +159,7 @@ func TestLifeCycle(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Minute) // a cold cache has to compile the testnet
 	defer cancel()
 	first, next, faulty := buildReleases(ctx, t)
-	create := fmt.Sprintf("init --slot 100ms --p2p-port %d", testport.Reserve(t, 2))
+	create := fmt.Sprintf("init --slot 100ms --epoch-slots 0 --p2p-port %d", testport.Reserve(t, 2))
 	first.run("%s --nodes 2 --consensus tendermint --out old", create)
 	a, b := first.start("old", 0), first.start("old", 1)
 	a.send("stake --from node0 --weight 10")

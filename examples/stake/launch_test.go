@@ -229,21 +229,18 @@ func TestRelaunchCommandsKeepStake(t *testing.T) {
 		c.Sender = holderKey(0)
 		return cmp.Or(bank.Mint(c, c.Sender, 5e6), terms.Bond(c, v[1].Key, 5e6), terms.Punish(c, offender))
 	}
-	f.run("init --out old --nodes 3 --slot 50ms")
+	f.run("init --out old --nodes 3 --slot 50ms --epoch-slots 0")
 	f.viewGenesis("old", func(c *kvledger.Context) { offender = c.Validators()[2].Key })
 	f.run(upLine + "--data-dir old --until-block 25") // which includes an election
 	require.ElementsMatch(t, []uint64{1, 6}, f.export("old"))
 
 	f.app = stake.New(terms)
 	f.app.ReviewGenesis = nil // these terms have no TestStake
-	const relaunch = "init --out new --slot 50ms --state old.state --keys-from old "
-	require.Contains(t, f.run(relaunch+"--out all --nodes 3"), offender.String()+" has weight 1 in the genesis, but 0")
+	const relaunch = "init --out new --slot 50ms --epoch-slots 0 --state old.state --keys-from old "
+	require.Contains(t, f.run(relaunch+"--out all --nodes 3 --weights 1,6,1"), offender.String()+" has weight 1 in the genesis, but 0")
 	f.run(upLine + "--data-dir all --until-block 25")
 	require.ElementsMatch(t, []uint64{1, 6}, f.export("all"), "the punished key loses its weight again")
-	guarded := f.app.Spec()
-	guarded.Defaults.RequireWeights = true
-	err := testnet.Run(t.Context(), guarded, strings.Fields(relaunch+"--nodes 3"), io.Discard, io.Discard)
-	require.ErrorContains(t, err, "[1 6 0], so node2 is no validator")
+	f.fail(relaunch+"--nodes 3", "[1 6 0], so node2 is no validator")
 	require.Empty(t, f.run(relaunch+"--nodes 2 --full-nodes 1"))
 	f.viewGenesis("new/node0", func(c *kvledger.Context) {
 		require.EqualValues(t, 6, c.Validators()[1].Weight)
@@ -253,7 +250,6 @@ func TestRelaunchCommandsKeepStake(t *testing.T) {
 	f.run(upLine + "--data-dir new --until-block 25")
 	require.ElementsMatch(t, []uint64{1, 6}, f.export("new"))
 
-	require.Contains(t, f.run(relaunch+"--out chosen --nodes 3 --weights 1,6,1"), "weight 1 in the genesis, but 0")
 	f.fail(relaunch+"--out refused --nodes 3 --weights 1,6", "eights")
 	f.fail(relaunch+"--out refused --nodes 3 --weights 1,-6,1", "--weights")
 	require.NoError(t, os.RemoveAll("old/node2")) // node2 is now a newcomer

@@ -5,6 +5,7 @@ package stake_test
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -131,7 +132,30 @@ func TestDeadValidatorsLoseTheirSeatsInVersion1(t *testing.T) {
 func TestLightValidatorsAreNamedAtTheLaunch(t *testing.T) {
 	f := newFounder(t)
 	require.NoError(t, os.WriteFile("holders.csv", []byte("holder,amount\n"+holderKey(0).String()+",900000000\n"), 0o600))
-	require.Contains(t, f.run("init --out net --nodes 4 --genesis-data holders.csv"), "add up to 4, want 100 or more")
+	const data, objection = " --genesis-data holders.csv ", "add up to 4, want 100 or more"
+	f.fail("init --out net"+data, objection+"; give each validator its weight with --weights")
+	require.NoDirExists(t, "net")
+	require.NotContains(t, f.run("init --out net --weights 25,25,25,25"+data), "can halt")
+	require.Contains(t, f.run("init --out chosen --weights 1,1,1,2"+data), "can halt")
+	require.Contains(t, f.run("init --out unstaked --consensus leaderschedule"+data), objection)
+	f.run(upLine + "--nodes 1 --until-block 1 --data-dir local" + data)
+
+	f.run(prepareLine)
+	f.fail(assembleLine+data, "genesis prepare with its --weight")
+	require.NoDirExists(t, "genesis")
+	f.run(prepareLine + " --weight 100")
+	f.run(assembleLine + data)
+}
+
+func TestOversizeGenesisDataIsRefused(t *testing.T) {
+	f := newFounder(t)
+	require.NoError(t, os.WriteFile("holders.csv", nil, 0o600))
+	require.NoError(t, os.Truncate("holders.csv", 1<<30+1))
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	f.fail("init --genesis-data holders.csv", "exceeds the limit of 1073741824 bytes")
+	runtime.ReadMemStats(&after)
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(1<<29), "the file was read")
 }
 
 func TestScenario(t *testing.T) {

@@ -4,7 +4,7 @@
 //	go run ./examples/testnet                               # five nodes until Ctrl-C
 //	go run ./examples/testnet up --until-block 30 --load 50 --kill-restart --partition --json
 //	go run ./examples/testnet scenario examples/testnet/scenarios/quorum.yaml --simulate
-//	go run ./examples/testnet init --nodes 3 --out D        # then: testnet node --home D/node0
+//	go run ./examples/testnet init --out D                  # then: testnet node --home D/node0
 //
 // docs/guides/run-a-testnet.md describes all commands, the exit status and the JSON summary.
 package main

@@ -17,3 +17,17 @@ func From(ctx context.Context) func(Query) {
 	read, _ := ctx.Value(key{}).(func(Query))
 	return read
 }
+
+type objectionKey struct{}
+
+// WithObjection returns a context under which [Object] sets *objection.
+func WithObjection(ctx context.Context, objection *error) context.Context {
+	return context.WithValue(ctx, objectionKey{}, objection)
+}
+
+// Object tells the command which of the trial's warnings is the ledger's review of the first state.
+func Object(ctx context.Context, objection error) {
+	if to, ok := ctx.Value(objectionKey{}).(*error); ok {
+		*to = objection
+	}
+}

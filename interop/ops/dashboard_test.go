@@ -19,7 +19,7 @@ func TestBrowserLongFork(t *testing.T) {
 	if !netns.Enter(t) {
 		return
 	}
-	url := up(t, "--nodes", "5", "--slot", "200ms")
+	url := up(t, "--consensus", "leaderschedule", "--nodes", "5", "--slot", "200ms")
 	p := open(t, url)
 	p.shows("#verdict", "One chain")
 	p.shows("#nodes th", `^Node\|State\|Height\|Tip\|Peers\|Mempool\|Faults$`)
@@ -199,7 +199,7 @@ func TestBrowserFiftyNodes(t *testing.T) {
 	if !netns.Enter(t) {
 		return
 	}
-	p := open(t, up(t, "--nodes", "50"))
+	p := open(t, up(t, "--consensus", "leaderschedule", "--nodes", "50"))
 	p.shows("#summary div", `Nodes 50 of 50\|Height ([3-9]|\d\d)`)
 	p.click("#send button")
 	p.shows("#sent", "included in block")

@@ -79,6 +79,7 @@ func (r *rules) tryGenesis(ctx context.Context, n spec.Node, q queries) (warning
 	} else if first := r.of(cfg.Initial.head.Version); first != nil {
 		if err := cfg.Initial.View(first.reviewGenesis); err != nil {
 			warnings = append(warnings, err.Error())
+			genesistap.Object(ctx, err)
 		}
 	}
 	if read := genesistap.From(ctx); read != nil && cfg.Initial.missing == nil {

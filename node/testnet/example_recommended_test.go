@@ -7,7 +7,7 @@ import (
 	"github.com/synodkit/synod/node/testnet/recommended"
 )
 
-// A new program completes its ledger, and then takes the recommended defaults.
+// A new program completes its ledger, and adds encrypted keys and addresses with a checksum.
 func ExampleMain_recommended() {
 	protocols := builtin.Catalog // or a function that appends your own
 	ledger := core.Spec()

@@ -7,10 +7,8 @@ import (
 	ledger "github.com/synodkit/synod/cmd/synod/starter/internal/ledger/v1"
 )
 
-// Without recommended.Apply, the chain would ignore its stake, and its signer would serve old copies of a node.
+// recommended.Apply adds encrypted account keys, and addresses with a checksum.
 func main() {
 	app := ledger.App()
-	program := recommended.Apply(app.SpecFrom(app.Version))
-	program.Defaults.UniqueComposeName = true // or one network's containers could replace another's
-	testnet.Main(program)
+	testnet.Main(recommended.Apply(app.SpecFrom(app.Version)))
 }

@@ -61,11 +61,14 @@ func newNetwork(t *testing.T, protocol string) *network {
 }
 
 func (w *network) initTestnet(staking bool) {
+	var flags []string
 	if staking {
-		w.init(oldest(testnet), "--epoch-slots", "5")
-	} else {
-		w.init(oldest(testnet))
+		flags = append(flags, "--epoch-slots", "5")
 	}
+	if *releasedDir == "" { // a release leaves the protocol to the nodes' first start
+		flags = append(flags, "--consensus", w.protocol)
+	}
+	w.init(oldest(testnet), flags...)
 }
 
 func (w *network) init(binary string, flags ...string) {

@@ -5,17 +5,14 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strings"
-)
 
-func hostname(hostPort string) string {
-	return strings.ToLower((&url.URL{Host: hostPort}).Hostname())
-}
+	"github.com/synodkit/synod/internal/hostcheck"
+)
 
 // IsLoopback reports whether a host, with or without a port, is localhost or a loopback address.
 func IsLoopback(hostPort string) bool {
-	name := hostname(hostPort)
+	name := hostcheck.Name(hostPort)
 	address, err := netip.ParseAddr(name)
 	return name == "localhost" || err == nil && address.IsLoopback()
 }
@@ -29,15 +26,15 @@ func CheckHost(text string) error {
 	return nil
 }
 
-// AllowHosts refuses /checkpoint, /peers and /debug/ unless the request names loopback or one of the
-// hosts, at any port. A web page whose own name resolves to loopback could otherwise read them.
+// AllowHosts refuses /checkpoint, /peers and /debug/ under a public name that is not among the hosts.
+// A web page whose own name resolves to the node could otherwise read them. Probes and scrapers may
+// send any Host, so the other routes are not checked.
 func AllowHosts(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path := r.URL.Path
 		checked := path == "/checkpoint" || strings.HasPrefix(path, "/peers") || strings.HasPrefix(path, "/debug/")
-		named := func(host string) bool { return hostname(host) == hostname(r.Host) }
-		if checked && !IsLoopback(r.Host) && !slices.ContainsFunc(hosts, named) {
-			refuse(w, http.StatusForbidden, fmt.Errorf("the Host is %.80q, want localhost, a loopback address or a name given with --http-host", r.Host))
+		if checked && !hostcheck.Allows(r.Host, hosts) {
+			refuse(w, http.StatusForbidden, fmt.Errorf("the Host is %.80q, want an IP address, a local name or a name given to the node with --http-host", r.Host))
 			return
 		}
 		next.ServeHTTP(w, r)

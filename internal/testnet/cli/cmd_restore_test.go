@@ -22,7 +22,7 @@ import (
 
 func TestBackupOfALogOrADAGRestores(t *testing.T) {
 	for _, protocol := range []string{"zab", "mysticeti"} {
-		_, folders := initFolders(t, 1) // its config.json names no protocol, and so only the checkpoint does
+		folders := unnamedFolders(t, 1) // so only the checkpoint names the protocol
 		nodeDir, saved := folders[0], filepath.Join(t.TempDir(), "saved")
 		g, err := home.ReadGenesis(nodeDir)
 		require.NoError(t, err)
@@ -45,7 +45,7 @@ func TestBackupOfALogOrADAGRestores(t *testing.T) {
 }
 
 func TestAdviceFitsEachProtocol(t *testing.T) {
-	_, folders := initFolders(t, 1)
+	folders := unnamedFolders(t, 1)
 	require.NoError(t, os.Remove(folder.StoreDir(folders[0])))
 	for _, e := range cointest.App().Protocols {
 		require.NoError(t, home.RecordConsensus(folders[0], e.Name))
@@ -54,7 +54,7 @@ func TestAdviceFitsEachProtocol(t *testing.T) {
 }
 
 func TestAdviceFitsTheLedgersOwnProtocols(t *testing.T) {
-	_, folders := initFolders(t, 1)
+	folders := unnamedFolders(t, 1)
 	a := cointest.App()
 	for _, e := range a.Protocols {
 		e.Traits.Recovers = false

@@ -42,7 +42,7 @@ func (p *program) newSigner() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.home, "home", ".", "directory with "+home.GenesisFile+" and "+home.LeaderFile)
 	f.StringVar(&o.socket, "socket", "", "path of the Unix socket, in a directory that others cannot enter (default: signer.sock in --home)")
-	f.BoolVar(&o.exclusive, "exclusive", p.app.Defaults.ExclusiveSigner, "refuse a second or older copy of the node's folder")
+	f.BoolVar(&o.exclusive, "exclusive", true, "refuse a second or older copy of the node's folder")
 	f.StringVar(&o.state, "state-dir", "", "with --exclusive: where to remember the node's store (default: signer-state in --home)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.state != "" && !o.exclusive {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -44,6 +45,20 @@ func initFolders(t *testing.T, nodes int, more ...string) (dir string, folders [
 		folders = append(folders, filepath.Join(dir, home.NodeName(i)))
 	}
 	return dir, folders
+}
+
+// unnamedFolders returns the folders of a network that names no protocol, as init could write it up to v0.8.0.
+func unnamedFolders(t *testing.T, nodes int) []string {
+	_, folders := initFolders(t, nodes)
+	for _, dir := range folders {
+		c, err := home.ReadConfig(dir)
+		require.NoError(t, err)
+		c.Consensus = ""
+		text, err := json.Marshal(c)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, home.ConfigFile), text, 0o600))
+	}
+	return folders
 }
 
 func emptyStore(t *testing.T, nodeDir string) {
@@ -143,7 +158,7 @@ func TestConsensusComesFromTheDirectory(t *testing.T) {
 	mustFail(t, "runs raft", "up", "--data-dir", dir, "--consensus", "tendermint")
 	require.Equal(t, "raft", protocolOf(folders[0]))
 
-	_, folders = initFolders(t, 2)
+	folders = unnamedFolders(t, 2)
 	require.Equal(t, "tendermint", protocolOf(folders[0], "--consensus", "tendermint"))
 	asEarlierRelease(t, folders[0])
 	require.Equal(t, "tendermint", protocolOf(folders[0]), "from the store")

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -31,7 +30,7 @@ func shortenHelp(root *cobra.Command) {
 			return
 		}
 		out := root.OutOrStdout()
-		fmt.Fprintf(out, "Run, inspect and operate a Synod network.\n\nUsage: %s [command] [flags]\n", root.Name())
+		fmt.Fprintf(out, "%s\n\nUsage: %s [command] [flags]\n", root.Short, root.Name())
 		fmt.Fprintln(out, "Without a command, it runs up, and takes the flags of up.")
 		for _, group := range append(root.Groups(), &cobra.Group{Title: "Additional Commands:"}) {
 			fmt.Fprintf(out, "\n%s\n", group.Title)
@@ -48,9 +47,8 @@ func shortenHelp(root *cobra.Command) {
 // examples returns command lines, without the program's name, by the command in whose help they appear.
 func (p *program) examples() map[string][]string {
 	dir := p.app.Network()
-	protocol := cmp.Or(p.app.Defaults.Consensus, p.app.Protocols[min(1, len(p.app.Protocols)-1)].Name)
+	protocol := p.app.Defaults.Consensus
 	all := map[string][]string{
-		"":           {"up", "protocols", "up --consensus " + protocol + " --nodes 4", "block latest"},
 		"up":         {"up --consensus " + protocol + " --nodes 4", "up --data-dir net --processes", "up --partition --until-block 30"},
 		"scenario":   {"scenario faults.yaml", "scenario faults.yaml --simulate --runs 100"},
 		"compare":    {"compare --consensus " + protocol + " --nodes 4,16"},

@@ -17,8 +17,12 @@ import (
 )
 
 // ChooseConsensus returns the protocol of the nodes in places, which flag must not contradict. For
-// folders that have none yet it is the flag, else that of the network's other folders, else the default.
+// folders that have none yet it is the flag, else that of the network's other folders, else
+// App.UnnamedProtocol. A network without folders is new, and gets the flag or the default.
 func ChooseConsensus(ctx context.Context, a *app.App, flag string, g chain.Genesis, places ...Place) (string, error) {
+	if len(places) == 0 {
+		flag = a.StoredProtocol(flag)
+	}
 	asked, err := a.Protocol(flag, len(g.Keys))
 	if err != nil {
 		return "", fmt.Errorf("--consensus %w", err)
@@ -41,10 +45,10 @@ func ChooseConsensus(ctx context.Context, a *app.App, flag string, g chain.Genes
 				StoreDir(dir), &node.IdentityError{Field: "consensus", Ours: chosen, Stored: name})
 		}
 	}
-	if chosen == "" && len(places) > 0 {
+	if chosen == "" {
 		chosen = consensusBeside(a, places[0].Home, g)
 	}
-	return cmp.Or(chosen, a.Protocols[0].Name), nil
+	return cmp.Or(chosen, a.UnnamedProtocol), nil
 }
 
 // consensusOf also asks the store, which is the only record in a folder of an earlier release.
@@ -70,7 +74,7 @@ func consensusBeside(a *app.App, dir string, g chain.Genesis) string {
 	for i := range g.Keys {
 		other := filepath.Join(dir, "..", home.NodeName(i))
 		name, _ := home.ReadConsensus(other) // another node's trouble must not stop this one
-		if name == "" || name == a.Protocols[0].Name {
+		if name == "" || name == a.UnnamedProtocol {
 			continue
 		}
 		if theirs, err := home.ReadGenesis(other); err == nil && theirs.Hash() == g.Hash() {

@@ -40,6 +40,10 @@ type Launch struct {
 	Data    GenesisData
 	Warn    func(format string, args ...any) // gets the ledger's warnings; may be nil
 	Owners  Owners                           // if set, Try adds those of the first state
+
+	// Objected, if set, gets the ledger's objection to a genesis that is made from Data. It may return an
+	// error, which refuses the genesis. Otherwise the objection is a warning.
+	Objected func(g chain.Genesis, objection error) error
 }
 
 // Params returns p completed so that its genesis is made from the data, and tried before it is
@@ -80,7 +84,14 @@ func (l Launch) Try(ctx context.Context, g chain.Genesis, stateFile string) erro
 	l.Data.step("Starting the ledger from the genesis as a check")
 	defer l.Data.step("")
 	try := func(ctx context.Context, st store.Store) error {
-		warnings, err := l.App.TryGenesis(genesistap.With(ctx, l.Owners.reader(g)), g, st, stateFile)
+		var objection error
+		ctx = genesistap.WithObjection(genesistap.With(ctx, l.Owners.reader(g)), &objection)
+		warnings, err := l.App.TryGenesis(ctx, g, st, stateFile)
+		if objection != nil && l.Objected != nil && l.Data.Path != "" {
+			if err := l.Objected(g, objection); err != nil {
+				return l.refusal(err)
+			}
+		}
 		if l.Warn != nil {
 			for _, warning := range warnings {
 				l.Warn("%s", warning)

@@ -67,7 +67,7 @@ type Config struct {
 
 	PublicHTTP  string   // host:port of a second interface, for wallets and light clients; empty is none
 	Public      bool     // HTTP is such an interface itself
-	Hosts       []string // as in api.AllowHosts, if HTTP is on loopback; empty leaves the check to the App's defaults
+	Hosts       []string // as in api.AllowHosts
 	Subscribers int      // as in api.Extra, for each interface
 
 	listed int            // api.TransfersMax, which tests lower

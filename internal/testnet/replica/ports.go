@@ -59,11 +59,9 @@ func (r *Replica) PublicURL() string {
 // serve begins to answer on a port.
 func (r *Replica) serve(p *port) {
 	var h http.Handler = http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) { r.serveHTTP(p, w, req) })
-	checkHost := r.cfg.App.Defaults.CheckHost || len(r.cfg.Hosts) > 0
-	switch {
-	case p.public:
+	if p.public {
 		h = api.HideFailures(h)
-	case checkHost && api.IsLoopback(p.Addr().String()):
+	} else {
 		h = api.AllowHosts(append([]string{r.cfg.HTTP}, r.cfg.Hosts...), h)
 	}
 	p.Serve(r.scope, api.AllowOrigins(r.cfg.CORS, h))

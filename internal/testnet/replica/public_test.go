@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -129,12 +130,29 @@ func TestEachPortHasItsSubscribers(t *testing.T) {
 	})
 }
 
+// onAllInterfaces is a listener on loopback that reports the address of one in a container.
+type onAllInterfaces struct{ net.Listener }
+
+func (onAllInterfaces) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4zero, Port: 7700} }
+
+func TestHostIsCheckedInAContainer(t *testing.T) {
+	cfg := configOf(newHome(t, 1, time.Hour), 0)
+	within(t, func(ctx context.Context, s *registry.Scope) {
+		r, err := Listen(ctx, s, cfg)
+		require.NoError(t, err)
+		r.ports[0].Listener.Listener = onAllInterfaces{r.ports[0].Listener.Listener}
+		require.NoError(t, r.Start(ctx, nil))
+		require.Equal(t, http.StatusForbidden, askAs(t, "page.example:7700", r.URL(), "/peers").StatusCode)
+		require.Equal(t, http.StatusOK, askAs(t, "synod-http.chain.svc:7700", r.URL(), "/peers").StatusCode)
+		require.Equal(t, http.StatusOK, askAs(t, "page.example:7700", r.URL(), "/metrics").StatusCode)
+	})
+}
+
 func TestForeignHostGetsNoStore(t *testing.T) {
 	h := newHome(t, 1, time.Hour)
 	byFlag := configOf(h, 0)
 	byFlag.Hosts = []string{"Proxy.example"}
 	byDefault := configOf(h, 0)
-	byDefault.App.Defaults.CheckHost = true
 	for allowed, cfg := range map[string]Config{"proxy.example:443": byFlag, "localhost": byDefault} {
 		within(t, func(ctx context.Context, s *registry.Scope) {
 			r, _ := started(t, ctx, s, cfg)

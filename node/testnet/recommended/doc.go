@@ -1,13 +1,11 @@
-// Package recommended gives a ledger the defaults that a new chain should have. Package testnet alone
-// keeps those of the first release, because programs rely on them. A new program is:
+// Package recommended gives a program encrypted account keys, and addresses with a checksum:
 //
 //	func main() { testnet.Main(recommended.Apply(App().Spec())) }
 //
-// A stored network keeps its genesis and its protocol, so an existing program can adopt the defaults
-// too. docs/node.md compares both sets.
+// Neither changes a genesis or a block, so an existing program can adopt them too.
 //
 // # Limits
 //
-// A later release may add defaults. A program that uses this package needs the modules filippo.io/age and
-// github.com/btcsuite/btcd/btcutil.
+// A program that uses this package needs the modules filippo.io/age and github.com/btcsuite/btcd/btcutil,
+// which is why package testnet does not include it.
 package recommended

@@ -1,0 +1,25 @@
+package hostcheck
+
+import (
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// Name returns the lower-case name or address of a host that may have a port.
+func Name(hostPort string) string {
+	return strings.ToLower((&url.URL{Host: hostPort}).Hostname())
+}
+
+// Allows reports whether a request's Host is one of the listed ones, at any port, or one that nobody can
+// register in the public DNS: an IP address, a name without a dot, or a name under a private top-level domain.
+func Allows(host string, listed []string) bool {
+	name := Name(host)
+	if _, err := netip.ParseAddr(name); err == nil {
+		return true
+	}
+	labels := strings.Split(strings.TrimSuffix(name, "."), ".")
+	private := len(labels) == 1 || slices.Contains([]string{"svc", "local", "internal", "localhost"}, labels[len(labels)-1])
+	return private || slices.ContainsFunc(listed, func(other string) bool { return Name(other) == name })
+}
