@@ -185,6 +185,12 @@ func (l *erasedLedger[S, X]) extensions() (e execution.Extensions) {
 	if u, ok := l.typed.(UpgradingLedger[S]); ok {
 		e.MissingUpgrade = func(s any) (chain.BlockNo, string) { return u.MissingUpgrade(erase.To[S](s)) }
 	}
+	if m, ok := l.typed.(MigratingLedger[S]); ok {
+		e.MigrateAhead = func(ctx context.Context, s any, final chain.BlockNo) { m.MigrateAhead(ctx, erase.To[S](s), final) }
+	}
+	if o, ok := l.typed.(OutdatedLedger[S]); ok {
+		e.Outdated = func(s any) (cause, remedy string) { return o.Outdated(erase.To[S](s)) }
+	}
 	if f, ok := l.typed.(ForcingLedger[S]); ok {
 		e.ForcedChange = func(s any) (at, delay chain.BlockNo) { return f.ForcedChange(erase.To[S](s)) }
 	}

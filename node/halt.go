@@ -29,7 +29,8 @@ func (v *chainView) stored() disk.Chain {
 	return disk.Chain{Store: v.cfg.Store, Genesis: v.cfg.Genesis.Hash()}
 }
 
-// watchHalt keeps the conditions health.Halted and health.UpgradeNeeded current. A fork can lead away from a halt.
+// watchHalt keeps the conditions health.Halted, health.UpgradeNeeded and health.OutdatedLedger current.
+// A fork can lead away from a halt.
 func (v *chainView) watchHalt(ctx context.Context) error {
 	var seen chain.Tip
 	for {
@@ -42,6 +43,7 @@ func (v *chainView) watchHalt(ctx context.Context) error {
 		}
 		seen = head.Tip
 		v.noteUpgrade(ctx, head.State)
+		v.noteOutdated(ctx, head.State)
 		if v.cfg.HaltAt == 0 && v.cfg.extensions.Halt == nil { // then only Apply reports a halt
 			continue
 		}

@@ -146,6 +146,11 @@ func TestEveryReaderOfAnExportChecksIt(t *testing.T) {
 	whole := slices.Concat(chunks...)
 	for name, read := range map[string]func(io.Reader) error{
 		"VerifyExport": func(r io.Reader) error { return VerifyExport(r, source.Root()) },
+		"GetExported": func(r io.Reader) error {
+			value, err := GetExported(r, source.Root(), []byte("absent"))
+			require.Nil(t, value)
+			return err
+		},
 		"Decode": func(r io.Reader) error {
 			_, err := Tree{}.Decode(r, source.Root())
 			return err

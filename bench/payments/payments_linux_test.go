@@ -123,8 +123,12 @@ func (s *side) initNetwork(b *testing.B, keys []sign.PrivateKey) (dir string, po
 	check(b, os.WriteFile(filepath.Join(dir, "holders.csv"), holders, 0o600))
 	const nodes = validators + 1
 	port = freePorts(b, 2*nodes)
-	run(b, dir, s.program, "init", "--out", "net", "--consensus", "tendermint", "--slot", "100ms", "--genesis-data", "holders.csv",
-		"--nodes", fmt.Sprint(validators), "--full-nodes", "1", "--http-port", fmt.Sprint(port), "--p2p-port", fmt.Sprint(port+nodes))
+	args := []string{"init", "--out", "net", "--consensus", "tendermint", "--slot", "100ms", "--genesis-data", "holders.csv",
+		"--nodes", fmt.Sprint(validators), "--full-nodes", "1", "--http-port", fmt.Sprint(port), "--p2p-port", fmt.Sprint(port + nodes)}
+	if s.name == "current" { // v0.4.0 has only that version, and lacks the flag
+		args = append(args, "--app-version", "0")
+	}
+	run(b, dir, s.program, args...)
 	return filepath.Join(dir, "net"), port
 }
 

@@ -4,7 +4,7 @@
 //	go install ./cmd/synod
 //	synod                                  # until Ctrl-C
 //	synod up --until-block 30 --load 50 --kill-restart --partition --json
-//	synod init --app-version 1 --out net   # then: synod node --home net/node0
+//	synod init --out net                   # then: synod node --home net/node0
 //	synod new mychain                      # a project with a chain of your own, copied from ./starter
 //
 // examples/testnet has the same commands for the coin. docs/guides/run-a-testnet.md is the manual.

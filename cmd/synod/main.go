@@ -12,7 +12,8 @@ func main() { testnet.Main(program()) }
 
 // program returns examples/stake, with encrypted keys and addresses that have a checksum.
 func program() spec.Ledger[kvledger.State, kvledger.Tx] {
-	l := stake.AppV1().SpecFrom(0) // a wallet that uses stake.App knows only version 0
+	l := stake.AppV2().SpecFrom(2)
+	l.StateOptions = kvledger.ExportedVersion // the next version has other terms, which a relaunch must not impose
 	l.Name = "synod"
 	l.Network = "synod-stake"
 	l.Starter = starter()

@@ -16,7 +16,7 @@ import (
 func TestReadyWarnsOfALostSeat(t *testing.T) {
 	t.Chdir(t.TempDir())
 	port := testport.Reserve(t, 4)
-	run(t, program(), fmt.Sprintf("init --out net --nodes 2 --app-version 1 --slot 100ms --http-port %d --p2p-port %d", port, port+2))
+	run(t, program(), fmt.Sprintf("init --out net --nodes 2 --slot 100ms --http-port %d --p2p-port %d", port, port+2))
 	defer serveNode(t, 0)()
 	defer serveNode(t, 1)()
 	awaitFinal(t, port, 2)

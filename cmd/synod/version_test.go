@@ -20,6 +20,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet"
 )
 
@@ -29,19 +30,21 @@ func failure(t *testing.T, line string, paths ...string) error {
 	return testnet.Run(ctx, program(), append(strings.Fields(line), paths...), io.Discard, io.Discard)
 }
 
-func newest() ledger {
-	l := stake.AppV1().Spec()
+// only returns a program whose newest version is app.
+func only(app kvledger.App[stake.OpV1]) ledger {
+	l := app.Spec()
 	l.Network = program().Network
 	return l
 }
 
 // The genesis and the offline signatures must be those of a program that has only the chosen version.
 func TestFlagChoosesTheVersion(t *testing.T) {
-	for flag, only := range map[string]ledger{"": plain(), "--app-version 0": plain(), "--app-version 1": newest()} {
+	second, newest := only(stake.AppV1()), only(stake.AppV2())
+	for flag, chosen := range map[string]ledger{"": newest, "--app-version 0": stake.App().Spec(), "--app-version 1": second} {
 		const found = "init --seed 1 --nodes 1 --epoch-slots 100 "
 		dir, reference := t.TempDir(), t.TempDir()
 		run(t, program(), found+flag, "--out", dir)
-		run(t, only, found, "--out", reference)
+		run(t, chosen, found, "--out", reference)
 		got, err := home.ReadGenesis(dir)
 		require.NoError(t, err)
 		want, err := home.ReadGenesis(reference)
@@ -50,34 +53,42 @@ func TestFlagChoosesTheVersion(t *testing.T) {
 
 		for _, action := range []string{"--to bob --amount 5", "withdraw --validator node0"} {
 			line := "tx sign " + action + " --from alice --nonce 3 --home"
-			require.Equal(t, run(t, only, line, dir), run(t, program(), line, dir), flag)
+			require.Equal(t, run(t, chosen, line, dir), run(t, program(), line, dir), flag)
 		}
-		const retire = "tx sign retire --validator node0 --from alice --nonce 3 --home"
-		require.Equal(t, run(t, newest(), retire, dir), run(t, program(), retire, dir), "only version 1 has it")
+		if flag == "--app-version 0" {
+			const retire = "tx sign retire --validator node0 --from alice --nonce 3 --home"
+			require.Equal(t, run(t, newest, retire, dir), run(t, program(), retire, dir), "version 0 lacks it")
+		}
 		const later = "tx sign --to bob --amount 5 --from alice --nonce 3 --app-version 1 --home"
-		require.Equal(t, run(t, newest(), later, dir), run(t, program(), later, dir))
+		require.Equal(t, run(t, second, later, dir), run(t, program(), later, dir))
 	}
 	out := filepath.Join(t.TempDir(), "net")
-	require.ErrorContains(t, failure(t, "init --app-version 2 --out", out), "app-version is 2, want 0 to 1")
+	require.ErrorContains(t, failure(t, "init --app-version 3 --out", out), "app-version is 3, want 0 to 2")
 	require.NoDirExists(t, out)
 }
 
 func TestGeneratedTransactionsHaveTheChainsVersion(t *testing.T) {
-	for _, flag := range []string{"", "--app-version 1"} {
+	for _, flag := range []string{"", "--app-version 0"} {
 		run(t, program(), "compare --consensus tendermint --nodes 4 --network lan --faults none --seeds 1 --samples 2 --blocks 1 --block-txs 4 --budget 0 "+flag, "--out", t.TempDir())
 	}
 }
 
-func TestRelaunchNamesTheFlag(t *testing.T) {
+func TestRelaunchKeepsTheExportedVersion(t *testing.T) {
 	t.Chdir(t.TempDir())
 	run(t, program(), "up --nodes 1 --slot 50ms --base-port 0 --dashboard-port 0 --until-block 2 --data-dir old --app-version 1")
 	run(t, program(), "store export --home old/node0 --out state")
-	require.ErrorContains(t, failure(t, "init --out new --state state"), "needs 1 or 2; choose it with --app-version")
-	run(t, program(), "init --out new --state state --app-version 1")
+	require.ErrorContains(t, failure(t, "init --out new --state state --app-version 0"), "needs 1 or 2; choose it with --app-version")
+	for flag, want := range map[string]uint32{"": 1, "--app-version 2": 2} {
+		dir := t.TempDir()
+		run(t, program(), "init --state state "+flag, "--out", dir)
+		g, err := home.ReadGenesis(dir)
+		require.NoError(t, err)
+		require.Equal(t, want, program().Wallet.GenesisVersion(g), flag)
+	}
 }
 
 func TestNodeWarnsOfAVersionThatItLacks(t *testing.T) {
-	for flag, missing := range map[string]bool{"": false, "--app-version 1": true} {
+	for flag, missing := range map[string]bool{"--app-version 0": false, "": true} {
 		t.Chdir(t.TempDir())
 		port := testport.Reserve(t, 2)
 		run(t, program(), fmt.Sprintf("init --out net --nodes 1 --slot 100ms --http-port %d --p2p-port %d %s", port, port+1, flag))
@@ -88,8 +99,9 @@ func TestNodeWarnsOfAVersionThatItLacks(t *testing.T) {
 		status := awaitFinal(t, port, awaitFinal(t, port, 0).Final+2)
 		require.Equal(t, missing, status.Health.Kind == health.UpgradeNeeded, status.Health)
 		if missing {
-			require.Contains(t, run(t, program(), "status", at), "block 98765 needs version 2")
+			require.Contains(t, run(t, program(), "status", at), "block 98765 needs version 3")
 		} else {
+			require.Equal(t, health.OutdatedLedger, status.Health.Kind)
 			err := failure(t, "tx retire --home net --from alice --validator node0 "+at)
 			require.ErrorContains(t, err, `version 0 of this ledger has no action "retire"`)
 		}
@@ -119,7 +131,7 @@ func TestRepeatAfterAnUpgradeDoesNotPayTwice(t *testing.T) {
 	long.SkipUnlessWide(t)
 	t.Chdir(t.TempDir())
 	port := testport.Reserve(t, 2)
-	run(t, program(), fmt.Sprintf("init --out net --nodes 1 --slot 100ms --http-port %d --p2p-port %d", port, port+1))
+	run(t, program(), fmt.Sprintf("init --out net --nodes 1 --app-version 0 --slot 100ms --http-port %d --p2p-port %d", port, port+1))
 	stop := serveNode(t, 0)
 	defer stop()
 	awaitFinal(t, port, 2)

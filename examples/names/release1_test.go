@@ -17,7 +17,7 @@ const records kvledger.Table[string, record] = "names"
 
 func nextApp() kvledger.App[op] {
 	next := app().Next()
-	next.Rules = 1
+	next.Rules = 2
 	next.Tables = []kvledger.Queryable{records, spent}
 	next.Execute = executeNext
 	next.Migrate = func(c *kvledger.Context) error {

@@ -7,7 +7,7 @@ import (
 	"github.com/synodkit/synod/node/kvledger"
 )
 
-// A new chain has the rules of version 1 from its first block, and an action of its own.
+// A new chain has the actions of version 1 from its first block, and one of its own.
 func ExampleExtend() {
 	type op struct {
 		Send     *stake.Payment
@@ -21,6 +21,7 @@ func ExampleExtend() {
 		Greet    *struct{ Text string }
 	}
 	terms := stake.TermsV1()
+	terms.Silence = 12 * 60 * 60
 	app := stake.Extend(terms, func(c *kvledger.Context, x op) error {
 		if x.Greet != nil {
 			c.Emit("greeting", x.Greet.Text)
@@ -32,6 +33,8 @@ func ExampleExtend() {
 		})
 	})
 	app.Name = "greetings"
+	app.Rules = 2
+	app.Heartbeat = 30
 	for _, action := range app.Spec().Wallet.Actions {
 		fmt.Print(action.Name, " ")
 	}

@@ -188,9 +188,6 @@ func TestGenesisIsTried(t *testing.T) {
 	require.False(t, home.Exists("operator"))
 	require.NoError(t, os.Remove("large/genesis.state"))
 	require.Contains(t, f.run("genesis install --home operator --from large"), "could not be tried")
-
-	f.app = kvledger.App[stake.Op]{Name: "old", Execute: f.app.Execute}
-	require.Equal(t, 1, strings.Count(f.run("init --retain 100"), "App.Rules is 0"))
 }
 
 // An export lists a validator for up to two epochs after it has retired.

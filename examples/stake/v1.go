@@ -24,7 +24,7 @@ type Target struct {
 }
 
 // AppV1 returns version 1, in which a validator can retire and a silent one loses its seat. A chain of
-// [App] adopts it by a vote.
+// [App] adopts it by a vote. [AppV2] is the next.
 func AppV1() kvledger.App[OpV1] {
 	terms := TermsV1()
 	app := Extend(terms, func(c *kvledger.Context, x OpV1) error { return ExecuteV1(c, terms, x) })

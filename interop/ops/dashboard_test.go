@@ -130,7 +130,7 @@ func TestBrowserRetiredValidatorStaysListed(t *testing.T) {
 		return
 	}
 	dir := filepath.Join(t.TempDir(), "net")
-	network := start(t, program("synod"), "up", "--data-dir", dir, "--app-version", "1", "--nodes", "4", "--slot", "300ms", "--epoch-slots", "25")
+	network := start(t, program("synod"), "up", "--data-dir", dir, "--nodes", "4", "--slot", "300ms", "--epoch-slots", "25")
 	p := open(t, network.printed(t, dashboardLine))
 	p.shows("#verdict", "One chain")
 	p.follow("Validators")

@@ -28,6 +28,7 @@ const (
 	Unreachable      Kind = "unreachable"       // a configured peer has no working connection
 	ValidatorChurn   Kind = "validator_churn"   // many blocks change the validators, and are kept for ever
 	UpgradeNeeded    Kind = "upgrade_needed"    // the chain has scheduled an upgrade that this program lacks
+	OutdatedLedger   Kind = "outdated_ledger"   // the chain keeps execution rules with known faults
 
 	CertificateExpiring Kind = "certificate_expiring" // a Praos validator will soon be unable to make blocks
 	AttachmentFailed    Kind = "attachment_failed"    // the program's own tasks or sessions have recently failed
@@ -37,7 +38,7 @@ const (
 func Kinds() []Kind {
 	return []Kind{
 		Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongEra, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting,
-		AttachmentFailed, Weakened, PeerLimit, Unseated, AbsentValidators, Unreachable, ValidatorChurn, UpgradeNeeded, CertificateExpiring,
+		AttachmentFailed, Weakened, PeerLimit, Unseated, AbsentValidators, Unreachable, ValidatorChurn, UpgradeNeeded, CertificateExpiring, OutdatedLedger,
 	}
 }
 

@@ -48,7 +48,7 @@ func TestOnlyExportedPointersToStructsAreActions(t *testing.T) {
 func TestLargeIntegersNeedRules1(t *testing.T) {
 	type amount struct{ Amount big.Int }
 	for rules, want := range []error{0: kvledger.ErrMalformed, 1: nil} {
-		ch := kvledgertest.New(t, idle[amount](uint32(rules)), kvledger.Genesis{})
+		ch := kvledgertest.New(t, idle[amount](uint32(rules)), kvledger.Genesis{Rules0: rules == 0})
 		e := kvledger.Envelope{Genesis: ch.Genesis().Hash(), Key: key(0)}
 		_, err := ch.Submit(must(idle[amount](1).Sign(e, amount{*new(big.Int).Lsh(big.NewInt(1), 70)})))
 		require.ErrorIs(t, err, want)
@@ -101,11 +101,17 @@ func TestSchemaFollowsTheEncodingOfArguments(t *testing.T) {
 	require.Equal(t, new(int64(8)), fields[1].IntKey)
 }
 
-func TestSaltChangesATransactionOnlyUnderRules1(t *testing.T) {
-	for rules, salted := range []bool{0: false, 1: true} {
-		action := idle[struct{}](uint32(rules)).Spec().Wallet.Actions[0]
-		signed := func(salt uint32) string { return string(must(action.Sign(spec.Request{Key: key(0), Salt: salt}))) }
-		require.Equal(t, salted, signed(0) != signed(1))
+func TestSaltChangesATransactionExceptUnderRules0(t *testing.T) {
+	for _, c := range []struct {
+		rules          uint32
+		rules0, salted bool
+	}{{0, true, false}, {0, false, true}, {1, false, true}} {
+		app := idle[struct{}](c.rules)
+		signed := func(salt uint32) string {
+			request := spec.Request{Ledger: app.Genesis(kvledger.Genesis{Rules0: c.rules0}), Key: key(0), Salt: salt}
+			return string(must(app.Spec().Wallet.Actions[0].Sign(request)))
+		}
+		require.Equal(t, c.salted, signed(0) != signed(1), c)
 	}
 }
 

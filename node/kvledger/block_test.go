@@ -50,7 +50,7 @@ func TestBlockEventsCannotStopTheChain(t *testing.T) {
 		}
 		return nil
 	}
-	ch := kvledgertest.New(t, app, kvledger.Genesis{})
+	ch := kvledgertest.New(t, app, kvledger.Genesis{Rules0: true})
 	ch.Advance(0)
 	require.Equal(t, []kvledger.Event{{}, {Kind: "truncated"}}, must(kvledger.ResultsOf(ch.Block())).Events[2047:])
 }
@@ -136,7 +136,7 @@ func TestPortableFormats(t *testing.T) {
 		kvledger.Table[int, payment]("p").Set(c, -1, payment{c.Sender, 1})
 		c.Emit("kind", "value")
 		return c.SetWeight(c.Sender, 2)
-	}}), funded(100))
+	}}), underRules0(funded(100)))
 	for _, x := range []op{run(""), pay(1, 5), pay(1, funds)} {
 		must(ch.Send(key(0), x))
 	}

@@ -39,19 +39,15 @@ func (r *rules) describe(raw []byte) (spec.Description, error) {
 		d.Args["tx_args"], err = fxamacker.Diagnose(x.args)
 		return d, err
 	}
-	a, tx, err := r.decode(x)
+	a, args, err := r.decodeForAnyChain(x)
 	if err != nil {
 		return spec.Description{}, err
-	}
-	args := a.argsIn(tx.Elem())
-	if r.of(x.version).level == 0 {
-		_ = levelMax.unmarshal(x.args, args.Addr().Interface()) // only to show times in UTC on every node
 	}
 	incomplete := hasFieldWithoutFlag(a.args)
 	room := textPerByteMax * len(raw)
 	for field, value := range flagsOf(args) {
 		text := formatText(value)
-		if len(text) > room && field.Kind == spec.Text && r.of(x.version).level > 0 {
+		if len(text) > room && field.Kind == spec.Text {
 			incomplete = true
 			continue
 		}
@@ -66,6 +62,21 @@ func (r *rules) describe(raw []byte) (spec.Description, error) {
 		d.Args["tx_args"], err = fxamacker.Diagnose(x.args)
 	}
 	return d, err
+}
+
+// decodeForAnyChain returns the arguments of a transaction that a chain may hold, whatever its genesis records.
+func (r *rules) decodeForAnyChain(x *transaction) (action, reflect.Value, error) {
+	a, tx, err := r.under(levelMax).decode(x)
+	if err == nil {
+		return a, a.argsIn(tx.Elem()), nil
+	}
+	a, tx, errStated := r.decode(x)
+	if errStated != nil {
+		return a, reflect.Value{}, err
+	}
+	args := a.argsIn(tx.Elem())
+	_ = levelMax.unmarshal(x.args, args.Addr().Interface()) // only to show times in UTC on every node
+	return a, args, nil
 }
 
 // hasFieldWithoutFlag reports whether a struct has encoded fields in an unexported embedded one.

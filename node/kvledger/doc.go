@@ -11,7 +11,7 @@
 // A node calls an App's functions from several tasks, and also for blocks that never become final.
 // They must depend only on their arguments and change only tables: no clock, randomness, map order,
 // floating point, global variable or goroutine. docs/guides/deterministic-execution.md says how to
-// check that, and why a new chain should set App.Rules to 1.
+// check that.
 //
 // # Errors
 //

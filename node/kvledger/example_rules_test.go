@@ -15,7 +15,7 @@ func scratch(f func(*kvledger.Context)) {
 	})
 }
 
-// A running chain adopts Rules 1 in its next version.
+// A running chain adopts Rules 2 in its next version.
 func ExampleApp_Next() {
 	const visits kvledger.Table[string, int64] = "visits"
 	type visit struct{ Name string }
@@ -25,7 +25,7 @@ func ExampleApp_Next() {
 	}}
 
 	next := running.Next()
-	next.Rules = 1
+	next.Rules = 2
 	next.Tables = []kvledger.Queryable{visits}
 	next.UpgradeAt = 5000
 	fmt.Println(next.Version, next.Spec().Tables)

@@ -28,7 +28,7 @@ func claimName(c *kvledger.Context, x nameClaim) error {
 
 // An application is a transaction type and one function. testnet.Main(app.Spec()) would run it.
 func Example() {
-	app := kvledger.App[nameClaim]{Name: "names", Rules: 1, Tables: []kvledger.Queryable{nameOwners}, Execute: claimName}
+	app := kvledger.App[nameClaim]{Name: "names", Rules: 2, Tables: []kvledger.Queryable{nameOwners}, Execute: claimName}
 	block, _ := firstBlock(app, nameClaim{"home"}, nameClaim{"home"})
 	results, err := kvledger.ResultsOf(block)
 	exitOn(err)
@@ -40,7 +40,7 @@ func Example() {
 }
 
 func ExampleTable_Range() {
-	app := kvledger.App[nameClaim]{Name: "names", Rules: 1, Tables: []kvledger.Queryable{nameOwners}, Execute: claimName}
+	app := kvledger.App[nameClaim]{Name: "names", Rules: 2, Tables: []kvledger.Queryable{nameOwners}, Execute: claimName}
 	_, state := firstBlock(app, nameClaim{"pear"}, nameClaim{"fig"}, nameClaim{"apple"})
 	exitOn(state.View(func(c *kvledger.Context) error {
 		for name := range nameOwners.Range(c, "a", "p") {
@@ -55,7 +55,7 @@ func ExampleTable_Range() {
 
 // A client that trusts only a block learns whether a name is taken.
 func ExampleTable_Prove() {
-	app := kvledger.App[nameClaim]{Name: "names", Rules: 1, Tables: []kvledger.Queryable{nameOwners}, Execute: claimName}
+	app := kvledger.App[nameClaim]{Name: "names", Rules: 2, Tables: []kvledger.Queryable{nameOwners}, Execute: claimName}
 	block, state := firstBlock(app, nameClaim{"home"})
 	for _, name := range []string{"home", "work"} {
 		proof, err := nameOwners.Prove(state, name)

@@ -93,6 +93,12 @@ func funded(accounts int) (g kvledger.Genesis) {
 	return g
 }
 
+// underRules0 returns the genesis of a chain that an App without Rules has founded before Rules 2.
+func underRules0(g kvledger.Genesis) kvledger.Genesis {
+	g.Rules0 = true
+	return g
+}
+
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)

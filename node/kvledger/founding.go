@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/state"
 )
 
 const versionOption = "app-version"
@@ -57,7 +58,7 @@ func (f founding) genesis(s spec.Setup) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return encodeGenesis(first.version, genesisOf(s)), nil
+	return first.encodeGenesis(genesisOf(s)), nil
 }
 
 func (f founding) genesisWithData(ctx context.Context, s spec.Setup, data []byte, export io.Writer) ([]byte, error) {
@@ -78,9 +79,23 @@ func (f founding) open(ctx context.Context, n spec.Node) (node.Config[State, Tx]
 }
 
 func (f founding) versionOf(g chain.Genesis) uint32 {
-	version, _, err := decodeGenesis(g.Ledger)
+	stored, err := decodeGenesis(g.Ledger)
 	if err != nil { // no node runs such a chain
 		return f.usual
 	}
-	return version
+	return stored.version
+}
+
+// ExportedVersion is a spec.Ledger.StateOptions for a program of [App.SpecFrom]. With it, a chain that starts
+// from an exported state keeps that state's version, unless --app-version asks for the next.
+func ExportedVersion(export io.Reader, root chain.Hash) (spec.Args, error) {
+	var exported head
+	read := func(key string) (string, error) {
+		value, err := state.GetExported(export, root, []byte(key))
+		return string(value), err
+	}
+	if err := readRecord(read, headKey, &exported); err != nil {
+		return nil, err
+	}
+	return spec.Args{versionOption: strconv.FormatUint(uint64(exported.Version), 10)}, nil
 }

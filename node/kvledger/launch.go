@@ -25,7 +25,7 @@ func (r *rules) genesisWithData(ctx context.Context, s spec.Setup, data []byte, 
 	}
 	g := genesisOf(s)
 	g.Data = data
-	if raw := encodeGenesis(r.version, g); len(raw) <= chain.LedgerBytesMax {
+	if raw := r.encodeGenesis(g); len(raw) <= chain.LedgerBytesMax {
 		if s.Inform != nil || s.Warn != nil {
 			_, _ = r.firstState(ctx, s, g) // for its report; the trial of the genesis decides on errors
 		}
@@ -49,7 +49,7 @@ func (r *rules) genesisWithData(ctx context.Context, s spec.Setup, data []byte, 
 	}
 	g.Data = nil
 	g.State = first.Root()
-	return encodeGenesis(r.version, g), nil
+	return r.encodeGenesis(g), nil
 }
 
 // firstState runs App.Init in memory, and reports the allocations that it has read.
@@ -58,7 +58,7 @@ func (r *rules) firstState(ctx context.Context, s spec.Setup, g Genesis) (State,
 	if err != nil {
 		return State{}, err
 	}
-	l := &chainLedger{rules: r, genesis: s.Genesis, verifier: new(verifier)} // the genesis has no hash yet
+	l := &chainLedger{rules: r.under(r.found(g).recorded), genesis: s.Genesis, verifier: new(verifier)} // the genesis has no hash yet
 	var read *Allocations
 	l.onAllocations = func(a Allocations) { read = &a }
 	first, err := l.initial(r.version, g, db.Empty())
@@ -87,9 +87,6 @@ func (r *rules) tryGenesis(ctx context.Context, n spec.Node, q queries) (warning
 			err = cfg.Initial.View(q.reader(key, &value))
 			return value, value != "", err
 		})
-	}
-	if r.level == 0 {
-		warnings = append(warnings, "App.Rules is 0, which keeps the faults of v0.3.0: set Rules: 1 for a new chain")
 	}
 	return warnings, nil
 }

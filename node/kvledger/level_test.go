@@ -135,11 +135,10 @@ func TestEnvelopeLimits(t *testing.T) {
 	require.ErrorContains(t, err, "0 of 1")
 	require.ErrorIs(t, ch.Queue(key(0), pay(1, 1)), kvledger.ErrExpired)
 
-	old := kvledgertest.New(t, bank(nil), kvledger.Genesis{})
+	old := kvledgertest.New(t, bank(nil), kvledger.Genesis{Rules0: true})
 	limited := kvledger.Envelope{Genesis: old.Genesis().Hash(), Key: key(0), Budget: 100}
 	_, err = old.Submit(must(app.Sign(limited, pay(1, 1))))
 	require.ErrorIs(t, err, kvledger.ErrMalformed)
-	_, err = bank(nil).Sign(limited, pay(1, 1))
 	require.ErrorContains(t, err, "needs App.Rules 1")
 }
 
@@ -264,7 +263,7 @@ func TestTryKeepsAnUnstorableItemFromHaltingTheChain(t *testing.T) {
 
 func TestKeysOfSmallOrderSendOnlyUnderRules0(t *testing.T) {
 	for _, app := range []kvledger.App[op]{bank(nil), corrected(bank(nil))} {
-		ch := kvledgertest.New(t, app, kvledger.Genesis{})
+		ch := kvledgertest.New(t, app, kvledger.Genesis{Rules0: true})
 		signer := key(0).Public()
 		signed := must(app.Sign(kvledger.Envelope{Genesis: ch.Genesis().Hash(), Key: key(0)}, pay(1, 1)))
 		for _, weak := range [][32]byte{{}, {1}, {31: 0x80}} {

@@ -51,7 +51,7 @@ func TestMistakesAreRefusedAtTheStart(t *testing.T) {
 		{"a key has", func(a *app) { a.Tables[2] = kvledger.Table[time.Time, int]("times") }},
 		{"two types", func(a *app) { a.Tables[2] = kvledger.Table[string, int](notes) }},
 		{"is nil", func(a *app) { a.Tables[2] = nil }},
-		{"limit is 1", func(a *app) { a.Rules = 2 }},
+		{"limit is 2", func(a *app) { a.Rules = 3 }},
 		{"at least the 1", func(a *app) { a.Rules = 0 }},
 		{"seconds", func(a *app) { a.Heartbeat = int64(time.Minute) }},
 		{"would run again", func(a *app) { a.Migrate = a.Previous.(app).Migrate }},
@@ -106,7 +106,7 @@ func TestMigrationMustLeaveReadableTables(t *testing.T) {
 }
 
 func TestRulesChangeOnlyWithTheVersion(t *testing.T) {
-	old := openBare(bank(nil), funded(1), store.NewMemory())
+	old := openBare(bank(nil), underRules0(funded(1)), store.NewMemory())
 	raised := openBare(corrected(bank(nil)), funded(1), store.NewMemory())
 	require.Equal(t, old.Genesis, raised.Genesis)
 	require.ErrorIs(t, raised.Ledger.(ledger.Halting[kvledger.State]).Halt(old.Initial), ledger.ErrHalt)
@@ -116,6 +116,7 @@ func TestRulesChangeOnlyWithTheVersion(t *testing.T) {
 	next.UpgradeAt = 4
 	next.Heartbeat = 2
 	simulate(t, "tendermint", 1, bank(nil), func(n *network) {
+		n.Genesis.Ledger = bank(nil).Genesis(underRules0(funded(4)))
 		n.Start(0)
 		n.Reach(1, 0)
 		for _, height := range []chain.BlockNo{2, 6, 12} {
@@ -148,7 +149,7 @@ func TestRelaunchKeepsPunishments(t *testing.T) {
 	})
 	relaunch := func(release kvledger.App[op]) (config, error) {
 		g := nodetest.Genesis(time.Unix(2e9, 0), 4)
-		g.Ledger = release.Genesis(kvledger.Genesis{State: header.Root})
+		g.Ledger = release.Genesis(kvledger.Genesis{State: header.Root, Rules0: true})
 		export := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(file.Bytes())), nil }
 		return release.Open(t.Context(), spec.Node{Genesis: g, Store: store.NewMemory(), State: export})
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/synodkit/synod/internal/roundtrip"
 	"github.com/synodkit/synod/node/kvledger/internal/keycodec"
@@ -25,6 +26,21 @@ func (s schema) check() error {
 	return nil
 }
 
+// storableTypes remembers the types that have passed schema.check, which is too slow for each use of a table.
+type storableTypes struct{ passed sync.Map }
+
+func (t *storableTypes) check(s schema) error {
+	types := [2]reflect.Type{s.key, s.value}
+	if _, passed := t.passed.Load(types); passed {
+		return nil
+	}
+	err := s.check()
+	if err == nil {
+		t.passed.Store(types, true)
+	}
+	return err
+}
+
 // listing holds App.Tables by name.
 type listing map[string]schema
 
@@ -33,7 +49,7 @@ func (l listing) has(s schema) bool {
 	return listed.key == s.key && listed.value == s.value
 }
 
-// listTables checks App.Tables, and sets r.listed if the rules enforce them.
+// listTables checks App.Tables, and sets r.listed if the version has asked to have them enforced.
 func (r *rules) listTables() error {
 	all := listing{}
 	for i, t := range r.tables {
@@ -51,6 +67,8 @@ func (r *rules) listTables() error {
 	}
 	if r.level > 0 {
 		r.listed = all
+	} else {
+		r.storable = new(storableTypes)
 	}
 	return nil
 }
@@ -73,10 +91,15 @@ func (r *rules) servedTables() (served []Queryable) {
 	return served
 }
 
-// openListed opens a table for the application, which may use only the listed ones.
+// openListed opens a table for the application, which may use only the listed ones. Without
+// App.Rules it has never promised to list them, so it may use all whose types can be stored.
 func openListed(c *Context, s schema) entries {
 	t := openTable(c, s.name)
 	switch d := c.draft; {
+	case d.storable != nil && d.unlisted == nil: // a migration must be able to read what Rules 0 have stored
+		if err := d.storable.check(s); err != nil {
+			t.badEncoding("its types cannot be stored", err)
+		}
 	case d.listed == nil || d.listed.has(s):
 	case d.unlisted != nil:
 		d.unlisted[s.name] = true

@@ -53,11 +53,22 @@ func sourceOf(function reflect.Value) string {
 }
 
 // enterVersion runs App.Migrate, and checks the tables that it leaves.
-func (r *rules) enterVersion(c *Context) error {
+func (l *chainLedger) enterVersion(r *rules, c *Context) error {
+	if err := c.call(unlimited, r.convert); err != nil {
+		return fmt.Errorf("kvledger: App.Migrate to version %d: %w", r.version, withStack(err))
+	}
+	l.bugs.reportLeftBehind(c.draft.head, r.tablesLeftBehind(c))
+	return nil
+}
+
+// convert is the part of enterVersion that uses the state.
+func (r *rules) convert(c *Context) error {
 	d := c.draft
 	d.head.Version = r.version
 	d.head.UpgradeAt = 0
-	d.markAllSeen() // the version before may have had no heartbeats
+	if !r.level.migratesAhead() {
+		d.markAllSeen() // the version before may have had no heartbeats
+	}
 	d.unlisted = map[string]bool{}
 	if r.migrate != nil {
 		if err := r.migrate(c); err != nil {
@@ -71,7 +82,7 @@ func (r *rules) enterVersion(c *Context) error {
 
 // tablesLeftBehind returns the tables of App.Previous that have entries, but that this version cannot use.
 func (r *rules) tablesLeftBehind(c *Context) (names []string) {
-	if r.level == 0 || r.previous == nil { // under Rules 0 a version may use a table that it does not list
+	if r.listed == nil || r.previous == nil { // without App.Rules a version may use a table that it does not list
 		return nil
 	}
 	// The answer is only logged, so a failed read must not fail the block.
@@ -90,7 +101,7 @@ func (r *rules) tablesLeftBehind(c *Context) (names []string) {
 
 // checkEntries decodes each table that may have changed, and the first entries of the others.
 func (r *rules) checkEntries(c *Context, mayHaveChanged func(schema) bool) {
-	if r.level == 0 {
+	if r.listed == nil { // then App.Tables serves only queries, and must not affect blocks
 		return
 	}
 	for _, t := range r.tables {

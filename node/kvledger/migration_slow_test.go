@@ -1,6 +1,7 @@
 package kvledger_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -17,17 +18,61 @@ import (
 
 const migrationTime = time.Minute
 
-// migrateSlowly starts an upgrade at block 5, and returns once block 4 is made.
-func (n *network) migrateSlowly() {
-	next := secondRelease()
-	next.Previous, next.UpgradeAt = firstRelease(), 5
-	next.Migrate = func(*kvledger.Context) error { return env.Sleep(n.Ctx, migrationTime) }
-	n.install(next, n.All()...)
-	n.Start(n.All()...)
-	n.Reach(4, 0)
+// migrateSlowly starts an upgrade to Rules 2 at block 5, and returns once block 4 is made. The result
+// counts the runs of the migration.
+func (n *network) migrateSlowly(running ...int) *int {
+	return n.migrateSlowlyTo(secondRelease(), running...)
 }
 
-// A proposer runs the migration and then the others do, so the halt cannot be under twice its time.
+func (n *network) migrateSlowlyTo(next kvledger.App[op], running ...int) *int {
+	runs := new(int)
+	next.Previous, next.UpgradeAt = firstRelease(), 5
+	next.Migrate = func(*kvledger.Context) error {
+		*runs++
+		return env.Sleep(n.Ctx, migrationTime)
+	}
+	n.install(next, n.All()...)
+	n.Start(running...)
+	n.Reach(4, 0)
+	return runs
+}
+
+func TestMigrationRunsOnceOnAllNodesAtTheSameTime(t *testing.T) {
+	for _, c := range []struct {
+		protocol       string
+		validators, up int
+		haltMax        time.Duration
+	}{
+		{"tendermint", 4, 4, 75 * time.Second},
+		{"tendermint", 4, 3, 90 * time.Second},
+		{"tendermint", 13, 13, 90 * time.Second},
+		{"jolteon", 4, 4, 90 * time.Second},
+		{"modsmart", 4, 4, 90 * time.Second},
+		{"smartbft", 4, 4, 90 * time.Second},
+		{"algorand", 4, 4, 90 * time.Second},
+		{"icc", 4, 4, 90 * time.Second},
+		{"raft", 4, 4, 75 * time.Second},
+	} {
+		t.Run(fmt.Sprintf("%s/%d of %d", c.protocol, c.up, c.validators), func(t *testing.T) {
+			if c.protocol != "tendermint" || c.validators > 4 {
+				long.SkipUnlessWide(t)
+			}
+			simulate(t, c.protocol, c.validators, firstRelease(), func(n *network) {
+				running := n.All()[:c.up]
+				runs := n.migrateSlowly(running...)
+				began := env.Now(n.Ctx)
+				n.Timeout = 10 * migrationTime
+				n.Reach(5, running...)
+				halt := env.Now(n.Ctx).Sub(began)
+				t.Logf("a migration of %v halts the chain for %v, and runs %d times", migrationTime, halt, *runs)
+				require.LessOrEqual(n, halt, c.haltMax)
+				require.Equal(n, c.up, *runs)
+			})
+		})
+	}
+}
+
+// Under Rules 1 a proposer runs the migration and then the others do, so the halt cannot be under twice its time.
 func TestSlowMigrationHaltsTheChainForFewRuns(t *testing.T) {
 	for _, protocol := range []string{"tendermint", "jolteon", "modsmart", "smartbft", "algorand", "icc", "raft"} {
 		if !long.Runs(protocol, "tendermint") {
@@ -35,7 +80,7 @@ func TestSlowMigrationHaltsTheChainForFewRuns(t *testing.T) {
 		}
 		t.Run(protocol, func(t *testing.T) {
 			simulate(t, protocol, 4, firstRelease(), func(n *network) {
-				n.migrateSlowly()
+				n.migrateSlowlyUnderRules1()
 				n.Timeout = 4 * migrationTime
 				n.Reach(5, 0)
 			})
@@ -43,11 +88,16 @@ func TestSlowMigrationHaltsTheChainForFewRuns(t *testing.T) {
 	}
 }
 
+func (n *network) migrateSlowlyUnderRules1() {
+	n.Genesis.Ledger = firstRelease().Genesis(underRules0(funded(4)))
+	n.migrateSlowlyTo(corrected(secondRelease()), n.All()...)
+}
+
 // Members that have timed the block hold up the round of a proposer that has not.
 func TestSlowMigrationAmongManyValidators(t *testing.T) {
 	long.SkipUnlessWide(t)
 	simulate(t, "tendermint", 13, firstRelease(), func(n *network) {
-		n.migrateSlowly()
+		n.migrateSlowlyUnderRules1()
 		n.Timeout = 7 * migrationTime
 		n.Reach(5, 0)
 	})
@@ -56,8 +106,8 @@ func TestSlowMigrationAmongManyValidators(t *testing.T) {
 func TestNodeAdvisesWaitingForItsMigration(t *testing.T) {
 	for _, protocol := range []string{"tendermint", "raft"} {
 		simulate(t, protocol, 4, firstRelease(), func(n *network) {
-			n.migrateSlowly()
-			n.Sleep(migrationTime + migrationTime/2)
+			n.migrateSlowly(n.All()...)
+			n.Sleep(migrationTime - time.Second)
 			advised := 0
 			for _, i := range n.All() {
 				remedy := nodetest.Query(n, func(tx *stm.Tx) string {
@@ -68,7 +118,7 @@ func TestNodeAdvisesWaitingForItsMigration(t *testing.T) {
 					advised++
 				}
 			}
-			require.GreaterOrEqual(n, advised, 3, "%s: all but a leader that has done its part", protocol)
+			require.Equal(n, 4, advised, protocol)
 		})
 	}
 }

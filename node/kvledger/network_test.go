@@ -96,6 +96,7 @@ func TestEveryProtocolUnderFaults(t *testing.T) {
 	eachProtocol(t, func(t *testing.T, e catalog.Entry) {
 		require.NoError(t, kvledgertest.Simulate(app, kvledgertest.Simulation[op]{
 			Protocols: catalog.Catalog{e},
+			Genesis:   kvledger.Genesis{Rules0: true}, // or a panic would fail the run
 			Next: func(r *rand.Rand, sender int) op {
 				if sender == 0 {
 					return run([]string{"stake", "panics"}[r.IntN(2)])

@@ -26,8 +26,11 @@ const (
 const cacheBytes = 32 << 20
 
 func open(ctx context.Context, r *rules, n spec.Node) (cfg node.Config[State, Tx], _ error) {
-	version, g, err := decodeGenesis(n.Genesis.Ledger)
+	g, err := decodeGenesis(n.Genesis.Ledger)
 	if err = cmp.Or(r.complete(), n.Genesis.Validate(), err); err != nil {
+		return cfg, err
+	}
+	if r, err = adoptRecord(r, g, n); err != nil {
 		return cfg, err
 	}
 	db, err := state.Open(ctx, n.Store, state.Config{CacheBytes: cacheBytes})
@@ -45,7 +48,7 @@ func open(ctx context.Context, r *rules, n spec.Node) (cfg node.Config[State, Tx
 	if err != nil {
 		return cfg, fmt.Errorf("kvledger: importing the genesis state: %w", err)
 	}
-	if cfg.Initial, err = l.initial(version, g, exported); err != nil {
+	if cfg.Initial, err = l.initial(g.version, g.Genesis, exported); err != nil {
 		return cfg, err
 	}
 	unpin := exported.Pin() // a rollback may replay the chain from it
@@ -66,6 +69,27 @@ func open(ctx context.Context, r *rules, n spec.Node) (cfg node.Config[State, Tx
 		return stateOf(tree)
 	}
 	return cfg, nil
+}
+
+// adoptRecord returns the versions under the Rules that the genesis records.
+func adoptRecord(r *rules, g storedGenesis, n spec.Node) (*rules, error) {
+	if g.recorded == 0 {
+		return r, nil
+	}
+	r = r.under(g.recorded)
+	for v := r; v != nil; v = v.previous { // complete has checked an unset version only under Rules 0
+		if err := v.checkUpgrade(); err != nil {
+			return nil, fmt.Errorf("kvledger: version %d: %w", v.version, err)
+		}
+	}
+	// A program that builds its genesis at each start has made another one than it did before Rules 2.
+	earlier := n.Genesis
+	earlier.Ledger = storedGenesis{Genesis: g.Genesis, version: g.version}.encode()
+	if _, err := node.StoredConsensus(n.Store, earlier); err == nil {
+		return nil, fmt.Errorf("%w: its genesis differs only in that it does not record Rules %d: set kvledger.Genesis.Rules0",
+			node.ErrIdentity, g.recorded)
+	}
+	return r, nil
 }
 
 // exportedTree returns the exported state with a root, which it imports at a node's first start. It

@@ -89,7 +89,7 @@ func TestGenesisOfALaterFormatIsRefused(t *testing.T) {
 	g.Ledger = bank(nil).Genesis(funded(1))
 	g.Ledger[1]++
 	_, err := bank(nil).Open(t.Context(), spec.Node{Genesis: g, Store: store.NewMemory()})
-	require.ErrorContains(t, err, "format 2, this build reads 1")
+	require.ErrorContains(t, err, "format 3, this build reads 1 and 2")
 }
 
 func TestTrustPeriodReachesTheNode(t *testing.T) {

@@ -25,7 +25,7 @@ type proposal struct {
 type proposals struct {
 	mu     sync.Mutex
 	recent [proposalsMax]*proposal
-	local  error // the first local failure
+	local  error // the first local failure, but for the end of a node, whose ledger may be used again
 }
 
 func (p *proposals) add(made *proposal) {
@@ -33,7 +33,7 @@ func (p *proposals) add(made *proposal) {
 	defer p.mu.Unlock()
 	copy(p.recent[1:], p.recent[:])
 	p.recent[0] = made
-	if p.local == nil && errors.Is(made.err, ledger.ErrLocal) {
+	if p.local == nil && errors.Is(made.err, ledger.ErrLocal) && !errors.Is(made.err, errStopping) {
 		p.local = made.err
 	}
 }

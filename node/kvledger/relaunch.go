@@ -6,7 +6,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 )
 
-// seatGenesis records the validators of the genesis. Under Rules 1, a key that an exported state has
+// seatGenesis records the validators of the genesis. From Rules 1 on, a key that an exported state has
 // punished stays punished, and block 1 takes from it the weight that it had lost.
 func (r *rules) seatGenesis(c *Context) error {
 	d := c.draft

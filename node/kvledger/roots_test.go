@@ -55,8 +55,8 @@ func oddApp() kvledger.App[op] {
 }
 
 // oddHistory returns a chain whose last block's hash covers all transactions, receipts and roots.
-func oddHistory(t *testing.T, app kvledger.App[op]) *kvledgertest.Chain[op] {
-	ch := kvledgertest.New(t, app, kvledger.Genesis{})
+func oddHistory(t *testing.T, app kvledger.App[op], g kvledger.Genesis) *kvledgertest.Chain[op] {
+	ch := kvledgertest.New(t, app, g)
 	for name := range strings.FieldsSeq("time large pointer unlisted seat") {
 		must(ch.Send(key(0), run(name)))
 	}
@@ -66,14 +66,15 @@ func oddHistory(t *testing.T, app kvledger.App[op]) *kvledgertest.Chain[op] {
 
 // Synod v0.3.0 has computed this hash.
 func TestRootsOfRules0(t *testing.T) {
-	require.Equal(t, "64b75fe97613dbd3dcfc1a1d0b334be99c953dac77a39f95cc402d8e401f0cd5", oddHistory(t, oddApp()).Block().Header.Hash().String())
+	ch := oddHistory(t, oddApp(), kvledger.Genesis{Rules0: true})
+	require.Equal(t, "64b75fe97613dbd3dcfc1a1d0b334be99c953dac77a39f95cc402d8e401f0cd5", ch.Block().Header.Hash().String())
 }
 
 // A change of this hash forks running chains, and needs the next level of App.Rules.
 func TestRootsOfRules1(t *testing.T) {
 	app := corrected(oddApp(), oddities)
 	app.Heartbeat = 5
-	ch := oddHistory(t, app)
+	ch := oddHistory(t, app, kvledger.Genesis{})
 	ch.Heartbeat(key(0), key(1))
 	ch.Budget = 5
 	ch.Expires = 1 << 40
@@ -82,4 +83,34 @@ func TestRootsOfRules1(t *testing.T) {
 	next.UpgradeAt = 8
 	kvledgertest.Restart(ch, next).Advance(time.Minute)
 	require.Equal(t, "8f77c745afd467f9de5cf9f47d577a69a13e4e2432516ac648569da7ae565060", ch.Block().Header.Hash().String())
+}
+
+// migratingHistory returns the hash of a block whose migration uses all that Rules 2 change.
+func migratingHistory(t *testing.T, app kvledger.App[op]) string {
+	ch := oddHistory(t, app, kvledger.Genesis{EpochSlots: 20})
+	next := app.Next()
+	next.UpgradeAt = 7
+	next.Migrate = func(c *kvledger.Context) error {
+		oddities.Set(c, "migrated", oddity{At: c.Time})
+		c.Emit("seen", c.LastSeen(key(0).Public()).String())
+		return c.SetWeight(key(6).Public(), 3)
+	}
+	kvledgertest.Restart(ch, next).Advance(time.Minute)
+	return ch.Block().Header.Hash().String()
+}
+
+// The ledger of Synod v0.8.0 has computed this hash. Its migration reads the time of its own block.
+func TestRootsOfAMigrationUnderRules1(t *testing.T) {
+	app := corrected(oddApp(), oddities)
+	app.Heartbeat = 5
+	require.Equal(t, "5f9aa147f371c9f73d272065186be68656893dde7ea44dd31b27517b25a47877", migratingHistory(t, app))
+}
+
+// A change of these hashes forks running chains, and needs the next level of App.Rules.
+func TestRootsOfRules2(t *testing.T) {
+	app := corrected(oddApp(), oddities)
+	app.Rules = 2
+	app.Heartbeat = 5
+	require.Equal(t, "512c1c90cac9983c0b2f61376ce7be0d04f49f72f95def177cf27fbb5cf828fe", migratingHistory(t, app))
+	require.Equal(t, "8a456d0ded2fec297cbd163f36a3ad7d4a2f8a604ec4cf297da2a7ff9dfd6dc5", migratingHistory(t, oddApp()), "without App.Rules")
 }

@@ -15,7 +15,7 @@ func (r *rules) schemaAt(s State, q queries) spec.Schema {
 	version := cmp.Or(r.of(s.head.Version), r)
 	types := newTypeSet()
 	out := spec.Schema{
-		Version: version.version, Rules: uint32(version.level), Budget: uint32(version.budget), DefaultFee: version.defaultFee,
+		Version: version.version, Rules: uint32(max(version.level, s.head.Rules)), Budget: uint32(version.budget), DefaultFee: version.defaultFee,
 		TableTypes: []spec.TableSchema{}, Types: types.byName,
 	}
 	for _, a := range version.actions {

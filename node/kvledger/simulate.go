@@ -19,7 +19,7 @@ func (r *rules) simulate(genesis chain.Hash, s State, raw []byte) (none spec.Sim
 	if err != nil {
 		return none, err
 	}
-	version, err := r.after(*s.head)
+	version, err := r.under(s.head.Rules).after(*s.head) // the genesis may have raised them
 	if err != nil || version.version != s.head.Version {
 		return none, fmt.Errorf("%w: block %d needs another version", ErrVersion, s.head.Height+1)
 	}

@@ -137,7 +137,7 @@ func TestDescriptionHasSixteenCharactersForEachByte(t *testing.T) {
 		rules  uint32
 		excess stars
 		shown  bool
-	}{{1, 0, true}, {1, 1, false}, {0, 1, true}} {
+	}{{1, 0, true}, {1, 1, false}, {0, 1, false}} {
 		app := idle[rating](c.rules)
 		signed := func(n stars) []byte { return must(app.Sign(kvledger.Envelope{Key: key(0)}, rating{n})) }
 		limit := stars(16 * len(signed(1000)))

@@ -15,7 +15,7 @@ import (
 // those, and sorts field by field. V must suit chain.Marshal. Values are copied in and out. To change
 // V, declare the name with both types and rewrite the entries in App.Migrate; another K needs another name.
 //
-// Under Rules 1, V may also hold a big.Int of any size, and its times are read back in UTC. A type or
+// From Rules 1 on, V may also hold a big.Int of any size, and its times are read back in UTC. A type or
 // a value that would lose anything else is refused, except that nil slices and maps count as empty.
 type Table[K comparable, V any] string
 

@@ -52,7 +52,7 @@ func TestFirstHundredEntriesOfAnUnchangedTableAreDecoded(t *testing.T) {
 			kvledger.Table[int, string](squares).Set(ctx, c.readable, "")
 			return nil
 		}
-		old := openBare(first, kvledger.Genesis{}, store.NewMemory())
+		old := openBare(first, kvledger.Genesis{Rules0: true}, store.NewMemory())
 		app := corrected(bank(nil), squares)
 		app.Rules = c.rules
 		_, err := relaunchFrom(t, old, app, old.Initial.Root())

@@ -20,7 +20,7 @@ const guests kvledger.Table[string, int64] = "guests"
 
 func guestBook() kvledger.App[guestOp] {
 	tables := []kvledger.Queryable{guests}
-	return kvledger.App[guestOp]{Name: "guests", Rules: 1, Tables: tables, Execute: func(c *kvledger.Context, x guestOp) error {
+	return kvledger.App[guestOp]{Name: "guests", Rules: 2, Tables: tables, Execute: func(c *kvledger.Context, x guestOp) error {
 		if x.Stake != nil {
 			return c.SetWeight(c.Sender, x.Stake.Weight)
 		}

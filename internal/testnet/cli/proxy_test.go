@@ -44,7 +44,7 @@ func payments(rules uint32) kvledger.App[simplePayment] {
 }
 
 func paymentLedger(t *testing.T, rules uint32) *app.App {
-	a, err := app.New(payments(rules).Spec())
+	a, err := app.New(storedSpec(payments(rules)))
 	require.NoError(t, err)
 	return a
 }

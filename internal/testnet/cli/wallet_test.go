@@ -58,7 +58,7 @@ func newWalletUser(t *testing.T) *walletUser {
 
 func install[T any](u *walletUser, release kvledger.App[T]) {
 	var err error
-	u.app, err = app.New(release.Spec())
+	u.app, err = app.New(storedSpec(release))
 	require.NoError(u, err)
 	u.app.KeyCipher = agecipher.Cipher{}
 }

@@ -239,7 +239,7 @@ func (w Wallet) Draft(action, from string, args spec.Args) (d Draft, err error) 
 	if err != nil {
 		return d, fmt.Errorf("the key of %s: %w", d.From.Name, err)
 	}
-	d.request = spec.Request{Genesis: g.Hash(), Key: secret, Args: args}
+	d.request = spec.Request{Genesis: g.Hash(), Ledger: g.Ledger, Key: secret, Args: args}
 	return d, nil
 }
 

@@ -78,6 +78,9 @@ func (b *Builder) blockOf(body []byte) (chain.Block, error) {
 
 // Try returns the block of these transactions if the ledger accepts it.
 func (b *Builder) Try(entries ...mempool.Entry[any]) (chain.Block, error) {
+	if b.Local != nil { // Execute would refuse the body, and making it can take as long as a migration
+		return chain.Block{}, b.Local
+	}
 	return b.tryBody(b.Body(entries))
 }
 

@@ -2,6 +2,7 @@ package execution
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -62,7 +63,17 @@ func (x *Executor) Apply(s any, b chain.Block) (any, error) {
 	return after, err
 }
 
-// Busy reports whether the ledger is building or applying a block at this moment.
+// MigrateAhead calls Extensions.MigrateAhead for the children of b, unless the node halts before those.
+func (x *Executor) MigrateAhead(ctx context.Context, b Executed, final chain.BlockNo) {
+	if x.Halt(b.Tip.BlockNo, b.State) != nil {
+		return
+	}
+	x.calls.Add(1)
+	defer x.calls.Add(-1)
+	x.ext.MigrateAhead(ctx, b.State, final)
+}
+
+// Busy reports whether the ledger is migrating, or building or applying a block, at this moment.
 func (x *Executor) Busy() bool { return x.calls.Load() > 0 }
 
 // Differing describes the last block whose root was not the one that this node computed, or is nil.

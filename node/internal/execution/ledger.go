@@ -30,6 +30,9 @@ type Extensions struct {
 	MissingUpgrade  func(s any) (at chain.BlockNo, needs string) // of a node.UpgradingLedger
 	MissingSeat     func(s any, key sign.PublicKey) string       // of a node.SeatingLedger
 	AwaitsHeartbeat func(s any, raw []byte) bool                 // likewise
+	Outdated        func(s any) (cause, remedy string)           // of a node.OutdatedLedger
+
+	MigrateAhead func(ctx context.Context, s any, final chain.BlockNo) // of a node.MigratingLedger
 
 	Heartbeat func(ctx context.Context, s any, key sign.PrivateKey) ([]byte, error) // of a ledger.Heartbeating
 }

@@ -28,7 +28,7 @@ func payIn(c *kvledger.Context, x deposit) error {
 func Example() {
 	alice := sign.KeyFromSeed([32]byte{1}).Public()
 	app := kvledger.App[deposit]{
-		Name: "vaults", Rules: 1, Tables: bank.Tables(),
+		Name: "vaults", Rules: 2, Tables: bank.Tables(),
 		Init:    func(c *kvledger.Context, _ kvledger.Genesis) error { return bank.Mint(c, alice, 100) },
 		Execute: payIn,
 	}

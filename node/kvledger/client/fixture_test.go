@@ -24,6 +24,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/replica"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/client"
+	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/stm"
@@ -114,7 +115,11 @@ type site struct {
 func serve(t *testing.T, gifts kvledger.App[gift], protocol string, tuning home.Tuning) *site {
 	t.Parallel()
 	a := must(app.New(gifts.Spec()))
-	first := must(app.New(giftsUnder(gifts.Rules).Spec()))
+	founder := giftsUnder(gifts.Rules).Spec()
+	founder.Genesis = func(spec.Setup) ([]byte, error) {
+		return giftsUnder(gifts.Rules).Genesis(kvledger.Genesis{Rules0: gifts.Rules == 0}), nil
+	}
+	first := must(app.New(founder))
 	h := must(home.New(first.Params(home.Params{Nodes: 1, Slot: 40 * time.Millisecond, Start: time.Now()}, nil)))
 	s := &site{T: t, app: gifts, config: replica.Config{
 		App: a, Name: "node0", Genesis: h.Genesis, Keys: h.Nodes[0], Consensus: protocol, Store: store.NewMemory(), Public: true, Tuning: tuning,

@@ -20,7 +20,7 @@ func Example() {
 	terms := staking.Params{Unit: 100, Seats: 10, Period: 60, Unbonding: 86400, Reward: 40, Slash: 5000}
 	type bond struct{ Tokens uint64 }
 	app := kvledger.App[bond]{
-		Name: "example", Rules: 1, Tables: staking.Tables(), Begin: terms.Begin, Punish: terms.Punish,
+		Name: "example", Rules: 2, Tables: staking.Tables(), Begin: terms.Begin, Punish: terms.Punish,
 		Init: func(c *kvledger.Context, _ kvledger.Genesis) error {
 			return terms.Init(c, func(sign.PublicKey) sign.PublicKey { return owner })
 		},

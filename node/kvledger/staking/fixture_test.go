@@ -59,7 +59,7 @@ func newFixture(t *testing.T, p staking.Params, funds uint64, changes ...func(*k
 	for _, change := range changes {
 		change(&f.app)
 	}
-	f.Chain = kvledgertest.New(quiet{t}, f.app, kvledger.Genesis{})
+	f.Chain = kvledgertest.New(quiet{t}, f.app, kvledger.Genesis{Rules0: true}) // if a change has unset App.Rules
 	return f
 }
 

@@ -10,7 +10,9 @@ import (
 // for Context.WeightDelay, until the seat is gone.
 //
 // Retire refuses to leave a chain that cannot go on. That is so if no other validator is eligible, or if
-// it would raise to a third the weight of those whose heartbeats are overdue.
+// those whose heartbeats are overdue would have a third of the remaining weight. All heartbeats are overdue
+// after a pause between blocks, so a quiet chain refuses the first attempt. Its block brings fresh
+// heartbeats, and a prompt second attempt succeeds.
 func (p Params) Retire(c *kvledger.Context, validator sign.PublicKey) error {
 	v, err := p.owned(c, validator)
 	if err != nil {
@@ -43,7 +45,7 @@ func (p Params) hasSuccessor(c *kvledger.Context, leaving sign.PublicKey) bool {
 }
 
 // checkQuorumWithout refuses only until the overdue validators are back or jailed. So it refuses nothing
-// without Silence, nor if they hold a third already, since nobody is jailed then.
+// without Silence.
 func (p Params) checkQuorumWithout(c *kvledger.Context, leaving sign.PublicKey) error {
 	if p.Silence == 0 {
 		return nil
@@ -58,9 +60,18 @@ func (p Params) checkQuorumWithout(c *kvledger.Context, leaving sign.PublicKey) 
 			overdue += seat.Weight
 		}
 	}
-	if 3*overdue >= rest && 3*overdue < rest+c.Weight(leaving) && overdue > 0 {
-		return refusef("validator %v cannot retire now: weight %d of the other %d sends no heartbeats, so the chain would halt; wait until those validators are back or jailed",
-			leaving, overdue, rest)
+	switch {
+	case overdue == 0 || 3*overdue < rest:
+		return nil
+	case c.Rules() >= 2:
+		// Waiting would let the heartbeats of a quiet chain become overdue again.
+		return refusef("the validator cannot retire now: weight %d of the other %d has no recent heartbeat, so the chain could halt; "+
+			"repeat at once, since a pause between blocks delays heartbeats; if that fails too, those validators are down", overdue, rest)
+	case 3*overdue >= rest+c.Weight(leaving):
+		// Rules 1 refuse nothing if the overdue have a third already, which any pause makes them seem to
+		// have. Their blocks must replay.
+		return nil
 	}
-	return nil
+	return refusef("validator %v cannot retire now: weight %d of the other %d sends no heartbeats, so the chain would halt; wait until those validators are back or jailed",
+		leaving, overdue, rest)
 }

@@ -118,3 +118,29 @@ func TestNobodyIsOverdueWithoutSilence(t *testing.T) {
 	require.Equal(t, weights{11, 1, 1, 1}, f.weights())
 	require.NoError(t, f.retire(owner, 0))
 }
+
+func TestRules2RefuseRetiringAfterAPause(t *testing.T) {
+	// paused returns a chain that has made no block for two heartbeats, after a block with those of the running.
+	paused := func(running ...int) *fixture {
+		p := usualTerms()
+		p.Silence = 4 * p.Period
+		f := newFixture(t, p, 0, func(a *kvledger.App[struct{}]) {
+			a.Rules = 2
+			a.Heartbeat = p.Period
+		})
+		f.Advance(time.Duration(2*f.app.Heartbeat) * time.Second)
+		require.Equal(t, weights{1, 1, 1, 1}, f.weights())
+		refusal := f.retire(owner, 2)
+		require.ErrorContains(t, refusal, "weight 3 of the other 3 has no recent heartbeat")
+		require.ErrorContains(t, refusal, "repeat at once")
+		const largestWeights, receiptBytes = 2 * 20, 256
+		require.LessOrEqual(t, len(refusal.Error())+largestWeights, receiptBytes, "a receipt would cut the advice")
+		for _, i := range running {
+			f.Heartbeat(kvledgertest.Key(i))
+		}
+		return f
+	}
+	require.NoError(t, paused(0, 1, 2, 3).retire(owner, 2), "a quiet chain")
+	require.ErrorContains(t, paused(0, 1, 2).retire(owner, 2), "weight 1 of the other 3")
+	require.NoError(t, paused(0, 1, 2).retire(owner, 3), "the silent one itself")
+}

@@ -63,7 +63,7 @@ func babeVersion1Header(t *testing.T) string {
 // ledgerSamples runs each action, an accusation and a migration. A block's body holds its signed
 // transactions, their receipts and the state root.
 func ledgerSamples(t *testing.T, app kvledger.App[action], epochSlots uint64) map[string][]byte {
-	c := kvledgertest.New(t, app, kvledger.Genesis{EpochSlots: epochSlots, Data: []byte("data")})
+	c := kvledgertest.New(t, app, kvledger.Genesis{EpochSlots: epochSlots, Data: []byte("data"), Rules0: true})
 	all := map[string][]byte{"genesis": c.Genesis().Ledger}
 	keepBlock := func(name string) {
 		all[fmt.Sprintf("block%02d/%s", c.Block().Header.BlockNo(), name)] = c.Block().Body
