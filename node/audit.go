@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -72,8 +71,11 @@ func (pr *proposer) screenPending(ctx context.Context, entries []mempool.Entry[a
 	if _, err := b.Try(); err != nil {
 		return pr.settle(ctx, execution.Draft{Err: b.Local}) // a refusal would say nothing about a transaction
 	}
-	if _, rejected := b.Screen(pending); len(rejected) > 0 {
-		return pr.settle(ctx, execution.Draft{Err: cmp.Or(b.Local, rejected[0].Err), Rejected: rejected})
+	switch rejected := b.Refused(pending); {
+	case b.Local != nil:
+		return pr.settle(ctx, execution.Draft{Err: b.Local})
+	case len(rejected) > 0:
+		return pr.settle(ctx, execution.Draft{Err: rejected[0].Err, Rejected: rejected})
 	}
 	return pr.evictOmitted(ctx, b, pending)
 }

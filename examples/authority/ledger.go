@@ -16,10 +16,14 @@ type Account struct{ Balance, Nonce uint64 }
 // new state without copying all accounts, and leaves the old one to the forks that share it.
 type State = persist.Trie[sign.PublicKey, Account]
 
-// Payment is valid if its Amount is positive and covered, and its Nonce is that of the sender's account.
+// Payment is valid if its Amount is positive, the sender's account covers that and the Fee, and has its Nonce.
 type Payment struct {
 	From, To      sign.PublicKey
 	Amount, Nonce uint64
+
+	// Fee is burnt, and a higher one gets into a block first. A payment without one has no such field, so
+	// chains that began without fees still replay.
+	Fee uint64 `cbor:",omitempty"`
 }
 
 type signedPayment struct {
@@ -60,10 +64,10 @@ func (l ledger) Parse(raw []byte) (Payment, error) {
 
 func (ledger) Check(s State, p Payment) (State, error) {
 	from, _ := s.Get(p.From) // an unknown key has an empty account
-	if from.Nonce != p.Nonce || from.Balance < p.Amount {
-		return State{}, fmt.Errorf("payment of %d with nonce %d, but the account is %+v", p.Amount, p.Nonce, from)
+	if from.Nonce != p.Nonce || from.Balance < p.Amount || from.Balance-p.Amount < p.Fee {
+		return State{}, fmt.Errorf("payment of %d with fee %d and nonce %d, but the account is %+v", p.Amount, p.Fee, p.Nonce, from)
 	}
-	s = s.Set(p.From, Account{from.Balance - p.Amount, from.Nonce + 1})
+	s = s.Set(p.From, Account{from.Balance - p.Amount - p.Fee, from.Nonce + 1})
 	to, _ := s.Get(p.To)
 	return s.Set(p.To, Account{to.Balance + p.Amount, to.Nonce}), nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"runtime"
 	"testing"
 	"time"
@@ -82,7 +83,7 @@ func (w *network) start(ctx context.Context, i int) {
 		n, key := must(Start(ctx, s, must(w.disks[i].Open(ctx)), w.genesis, w.initial)), keyOf(i)
 		w.nodes[i] = n
 		s.Go("forge", func(ctx context.Context) error { return n.Forge(ctx, key, nil) })
-		host := must(w.net.Join(ctx, p2p.PeerID(w.machines[i].Name()), simnet.NodeConfig{Protocols: mesh.Protocols(n.Sessions)}))
+		host := must(w.net.Join(ctx, p2p.PeerID(w.machines[i].Name()), simnet.NodeConfig{Protocols: []string{}}))
 		return mesh.Run(ctx, mesh.Config{Network: host, Sessions: n.Sessions, Dial: []string{"n0", "n1"}[:i], Scores: peers.NewLedger(peers.Config{})})
 	}
 	assert.NoError(w.t, w.machines[i].Start(ctx, func(ctx context.Context) error { return registry.Run(ctx, run) }))
@@ -138,6 +139,7 @@ func TestBlockWithABadPaymentIsInvalid(t *testing.T) {
 	for name, raws := range map[string][][]byte{
 		"repeated":           {toItself, toItself},
 		"overdrawn":          {must(Sign(genesis, keyOf(0), Payment{From: owner, To: other, Amount: 101}))},
+		"fee is not covered": {must(Sign(genesis, keyOf(0), Payment{From: owner, To: other, Amount: 100, Fee: math.MaxUint64}))},
 		"forged":             {must(Sign(genesis, keyOf(1), Payment{From: owner, To: other, Amount: 1}))},
 		"of another network": {must(Sign(newGenesis(time.Unix(1, 0), owner), keyOf(0), Payment{From: owner, To: other, Amount: 1}))},
 		"free":               {must(Sign(genesis, keyOf(1), Payment{From: other, To: owner}))},

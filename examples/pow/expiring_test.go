@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/synodkit/synod/chain"
-	chainledger "github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/registry"
@@ -92,44 +91,6 @@ func (l checksWork) Apply(state []string, b chain.Block) ([]string, error) {
 		return nil, err
 	}
 	return l.expiring.Apply(state, b)
-}
-
-// needy takes a word such as "b<a" only after the word "a". Its disk fails on the word "unlucky".
-type needy struct{ expiring }
-
-func (l needy) Check(state []string, word string) ([]string, error) {
-	if _, needed, found := strings.Cut(word, "<"); found && !slices.Contains(state, needed) {
-		return nil, fmt.Errorf("%q is missing", needed)
-	}
-	return l.expiring.Check(state, word)
-}
-
-func (l needy) Apply(state []string, b chain.Block) (_ []string, err error) {
-	if string(b.Body) == "unlucky" {
-		return nil, chainledger.ErrLocal
-	}
-	if _, err := l.expiring.Apply(state, b); err != nil {
-		return nil, err
-	}
-	for _, word := range strings.Fields(string(b.Body)) {
-		state, err = l.Check(state, word)
-		if err != nil {
-			return nil, err
-		}
-	}
-	return state, nil
-}
-
-func TestScreenBlamesOnlyTheRefusedWord(t *testing.T) {
-	var fit []mempool.Entry[string]
-	for _, word := range []string{"a", "late@0", "b<a", "c<late@0", "unlucky"} {
-		fit = append(fit, mempool.Entry[string]{ID: chain.HashOf([]byte(word)), X: word})
-	}
-	passed, refused := (&node{ledger: needy{}}).screen(chain.Tip{}, nil, fit)
-	assert.Equal(t, []mempool.Entry[string]{fit[0], fit[2], fit[4]}, passed)
-	if assert.Len(t, refused, 1) {
-		assert.Equal(t, fit[1].ID, refused[0].ID)
-	}
 }
 
 // metered allows three words in a block. It counts them in the state, where "|" ends a block.

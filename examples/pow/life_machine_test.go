@@ -95,12 +95,12 @@ func (w *world) runNode(ctx context.Context, s *registry.Scope, m *machine) erro
 	if err != nil {
 		return err
 	}
-	network, err := w.net.Join(ctx, m.id(), simnet.NodeConfig{AcceptMax: 256, Protocols: mesh.Protocols(n.sessions), StreamsPeerMax: 32})
+	network, err := w.net.Join(ctx, m.id(), simnet.NodeConfig{AcceptMax: 256, Protocols: []string{}, StreamsPeerMax: 32})
 	if err != nil {
 		return err
 	}
 	m.node, m.scores = n, peers.NewLedger(peers.Config{})
-	config := mesh.Config{Network: network, Sessions: withHabits(n.sessions, m.habits), Dial: m.dial, UnsupportedPause: time.Minute}
+	config := mesh.Config{Network: network, Sessions: withHabits(n.sessions, m.habits), Dial: m.dial}
 	if m.habits == nil {
 		config.Scores, config.Tracer = judge{m.scores, w, m}, m.trace
 		s.Go("bans", func(ctx context.Context) error { return w.watchBans(ctx, m) })

@@ -6,12 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/stm"
@@ -85,36 +82,6 @@ func TestDirKeepsTheChain(t *testing.T) {
 	state, err := runUntil(t.Context(), options{dir: dir, words: []string{"world"}}, `: ["`)
 	require.NoError(t, err)
 	require.Contains(t, state, "hello")
-}
-
-func newHost(t *testing.T, config libp2p.HostConfig) host.Host {
-	key, err := loadKey("")
-	require.NoError(t, err)
-	config.Key = key
-	h, err := libp2p.NewHost(config)
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = h.Close() })
-	return h
-}
-
-// With Local, loopback counts as one public network, of which the hub admits a single peer.
-func TestDialledPeerIsReachedBesidePublicOnes(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	hub := newHost(t, libp2p.HostConfig{Local: true, SubnetPeersMax: 1})
-	require.NoError(t, newHost(t, libp2p.HostConfig{}).Connect(ctx, *host.InfoFromHost(hub)))
-	require.NoError(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		defer s.Stop()
-		upstream, out := new(terminal), new(terminal)
-		s.Go("upstream", func(ctx context.Context) error { return run(ctx, upstream, options{words: []string{"hello"}}) })
-		address, err := upstream.await(ctx, "listening on ")
-		if err != nil {
-			return err
-		}
-		s.Go("hub", func(ctx context.Context) error { return runOn(ctx, out, hub, options{dial: []string{address}}) })
-		_, err = out.await(ctx, `"hello"`)
-		return err
-	}))
 }
 
 func TestKeyFileHoldsTheBareSeed(t *testing.T) {

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/synodkit/synod/chain"
-	chainledger "github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/mempool"
@@ -36,8 +34,8 @@ func (n *node) mine(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		fit, refused := n.screen(at.Tip(), at.State, pending.FitEntries(at.Tip(), at.State, wordBytesMax))
-		if err := n.reject(ctx, refused...); err != nil {
+		fit, err := n.choose(ctx, at, pending)
+		if err != nil {
 			return cmp.Or(ctx.Err(), err) // a pool or chain that stops with us may notice first
 		}
 		if len(fit) == 0 {
@@ -56,48 +54,18 @@ func (n *node) mine(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// screen sorts out the words that Apply refuses although Check has accepted them. That takes no work.
-// A deep rollback can return hundreds of expired words, and a new one would wait for a block on each.
-func (n *node) screen(tip chain.Tip, state []string, fit []mempool.Entry[string]) (passed []mempool.Entry[string], refused []mempool.Rejection) {
-	if n.tryApply(tip, state, fit...) == nil {
-		return fit, nil
-	}
-	if n.tryApply(tip, state) != nil { // no word is to blame, as when Apply checks the work
-		return fit, nil
-	}
-	after := state
-	for _, e := range fit {
-		next, err := n.ledger.Check(after, e.X)
-		if err != nil { // it needs a word that is left out
-			continue
+// choose returns the words of the next block, and rejects those that only Apply refuses. That takes no work.
+func (n *node) choose(ctx context.Context, at chainsel.Selection[[]string], pending mempool.Snapshot[[]string, string]) ([]mempool.Entry[string], error) {
+	fit := pending.FitEntries(at.Tip(), at.State, wordBytesMax)
+	fit, refused, err := mempool.Screen(n.ledger, at.State, fit, func(trial []mempool.Entry[string]) error {
+		fields, body := draft(at.Tip(), trial)
+		block, err := chain.NewBlock(withoutWork(fields), body)
+		if err == nil {
+			_, err = n.ledger.Apply(at.State, block)
 		}
-		if n.tryApply(tip, after, e) == nil {
-			passed = append(passed, e)
-			after = next
-		} else if err := n.blame(tip, state, e); err != nil {
-			refused = append(refused, mempool.Rejection{ID: e.ID, Err: err})
-		}
-	}
-	return passed, refused
-}
-
-// blame returns why Apply refuses a word that Check accepts as the first of a block, or nil. A refusal
-// behind other words proves nothing, since the state may count those towards a limit of the block.
-func (n *node) blame(tip chain.Tip, state []string, e mempool.Entry[string]) error {
-	if _, err := n.ledger.Check(state, e.X); err != nil {
-		return nil
-	}
-	return n.tryApply(tip, state, e)
-}
-
-// tryApply returns why Apply refuses a block after tip that has the given words, but no work yet.
-func (n *node) tryApply(tip chain.Tip, state []string, entries ...mempool.Entry[string]) error {
-	fields, body := draft(tip, entries)
-	_, err := n.ledger.Apply(state, chain.Block{Header: withNonce(fields, 0), Body: body})
-	if errors.Is(err, chainledger.ErrLocal) { // a failure of this machine says nothing about the words
-		return nil
-	}
-	return err
+		return err
+	})
+	return fit, cmp.Or(err, n.reject(ctx, refused...))
 }
 
 // reject logs words and removes them from the pool, all at once, since each call has the others checked again.
@@ -129,6 +97,16 @@ func withNonce(fields chain.Fields, nonce uint64) *chain.Header {
 	return chain.NewHeader(fields, binary.BigEndian.AppendUint64(nil, nonce))
 }
 
+// withoutWork returns a header that lacks the work. If some trials had it by luck, an Apply that checks the
+// work would seem to refuse the words of the others.
+func withoutWork(fields chain.Fields) *chain.Header {
+	for nonce := uint64(0); ; nonce++ {
+		if header := withNonce(fields, nonce); checkHeader(header) != nil {
+			return header
+		}
+	}
+}
+
 // tryNonces returns a block with the given words, if one of 16 nonces gives it enough work.
 func tryNonces(ctx context.Context, tip chain.Tip, entries []mempool.Entry[string]) (_ chain.Block, found bool) {
 	fields, body := draft(tip, entries)
@@ -141,8 +119,8 @@ func tryNonces(ctx context.Context, tip chain.Tip, entries []mempool.Entry[strin
 	return chain.Block{}, false
 }
 
-// add gives a block to the chain, and returns how many words the next one may have. Apply may refuse what
-// screen has passed, such as too many words. Halving ends that, which would otherwise halt every miner.
+// add gives a block to the chain, and returns how many words the next one may have. An Apply that checks the
+// work refuses every trial, so its other rules show only here. Halving ends what would otherwise halt every miner.
 func (n *node) add(ctx context.Context, b chain.Block, fit []mempool.Entry[string], wordsMax int) (int, error) {
 	added, err := n.chain.AddBlock(ctx, b)
 	if err != nil {

@@ -34,7 +34,7 @@ func TestWordsPassWithinTheLimitsOfLibp2p(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				network, err := net.Join(ctx, id, simnet.NodeConfig{Protocols: mesh.Protocols(n.sessions), StreamsPeerMax: streams})
+				network, err := net.Join(ctx, id, simnet.NodeConfig{Protocols: []string{}, StreamsPeerMax: streams})
 				if err != nil {
 					return err
 				}

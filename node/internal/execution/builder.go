@@ -3,7 +3,6 @@ package execution
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
@@ -11,9 +10,6 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/mempool"
 )
-
-// trialsMax bounds the blocks tried in search of one that the ledger accepts.
-const trialsMax = 64
 
 // Builder makes unsigned blocks for one slot, from the selection and the pool of one moment.
 type Builder struct {
@@ -130,54 +126,33 @@ func (b *Builder) build(entries []mempool.Entry[any], body []byte) (d Draft) {
 	if d.Block, d.Err = b.tryBody(body); d.Err == nil {
 		return d
 	}
-	if empty, err := b.Try(); err == nil { // otherwise a refusal says nothing about a transaction
-		d.Block = empty
-		entries, d.Rejected = b.Screen(entries)
-	}
-	if block := b.grow(entries); block.Header != nil {
-		d.Block = block
-	}
+	refusal := d.Err
+	d.Rejected = b.screen(entries, func(trial []mempool.Entry[any]) error {
+		if known := refusal; known != nil { // the first trial is the block that has just been refused
+			refusal = nil
+			return known
+		}
+		block, err := b.Try(trial...)
+		if err == nil { // the last such block is the result, and there is none if no trial passes
+			d.Block = block
+		}
+		return err
+	})
 	d.Err = cmp.Or(b.Local, d.Err)
 	return d
 }
 
-// Screen tries each transaction alone in a block. One that depends on another pending transaction
-// cannot be tried, and passes.
-func (b *Builder) Screen(entries []mempool.Entry[any]) (passed []mempool.Entry[any], rejected []mempool.Rejection) {
-	for _, e := range entries {
-		if _, err := b.check(b.On.State, e.X); err == nil {
-			if _, err := b.Try(e); err != nil {
-				rejected = append(rejected, mempool.Rejection{ID: e.ID, Err: fmt.Errorf("passes Check but fails in a block: %w", err)})
-				continue
-			}
-		}
-		passed = append(passed, e)
-	}
-	return passed, rejected
+// Refused returns the transactions that the ledger refuses even alone in a block.
+func (b *Builder) Refused(entries []mempool.Entry[any]) []mempool.Rejection {
+	return b.screen(entries, func(trial []mempool.Entry[any]) error {
+		_, err := b.Try(trial...)
+		return err
+	})
 }
 
-// grow returns the fullest block that it finds, or the zero block. It adds transactions in runs that
-// halve when the ledger refuses and double when it accepts. One that fails only after others is left
-// for a later block: the cause may be a limit on the whole block.
-func (b *Builder) grow(rest []mempool.Entry[any]) (best chain.Block) {
-	var kept []mempool.Entry[any]
-	state, run := b.On.State, len(rest)
-	for trial := 0; trial < trialsMax && len(rest) > 0; trial++ {
-		run = min(run, len(rest))
-		longer, after := kept, state
-		for _, e := range rest[:run] {
-			if next, err := b.check(after, e.X); err == nil {
-				longer, after = append(longer, e), next
-			}
-		}
-		switch block, err := b.Try(longer...); {
-		case err == nil:
-			best, kept, state, rest, run = block, longer, after, rest[run:], 2*run
-		case run > 1:
-			run /= 2
-		default:
-			rest = rest[1:]
-		}
-	}
-	return best
+// screen returns the rejections of mempool.Screen, and notes a local failure.
+func (b *Builder) screen(entries []mempool.Entry[any], try func([]mempool.Entry[any]) error) []mempool.Rejection {
+	_, rejected, err := mempool.Screen[any, any](b.Executor.base, b.On.State, entries, try)
+	b.Local = cmp.Or(b.Local, err)
+	return rejected
 }
