@@ -7,6 +7,7 @@ import (
 	"errors"
 	"iter"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -165,15 +166,20 @@ func serveSlowly(ctx context.Context, conn p2p.Conn, c *chainsel.Chain[int], pau
 	}
 }
 
-// slowBodies pauses before each range.
+// slowBodies pauses before each body.
 type slowBodies struct {
 	blockfetch.Source
 	pause time.Duration
 }
 
 func (s slowBodies) Range(ctx context.Context, from, to chain.Point) iter.Seq2[chain.Block, error] {
-	_ = env.Sleep(ctx, s.pause)
-	return s.Source.Range(ctx, from, to)
+	return func(yield func(chain.Block, error) bool) {
+		for b, err := range s.Source.Range(ctx, from, to) {
+			if env.Sleep(ctx, s.pause) != nil || !yield(b, err) {
+				return
+			}
+		}
+	}
 }
 
 func TestNewNodeEndsOnTheBestChainOfItsDialledPeers(t *testing.T) {
@@ -191,16 +197,20 @@ func TestNewNodeEndsOnTheBestChainOfItsDialledPeers(t *testing.T) {
 		"a public peer's tip decides nothing": {stray: 300, weight: 10, dial: both[:1]},
 		"the best peer is late":               {stray: 50, weight: 10, late: 5 * time.Second, dial: both},
 		"its headers take over a minute":      {stray: 50, weight: 10, pace: pace{header: 600 * time.Millisecond}, dial: both},
-		"its bodies take minutes":             {stray: 150, weight: 10, pace: pace{body: 40 * time.Second}, dial: both},
+		"its bodies take minutes":             {stray: 150, weight: 10, pace: pace{body: 4 * time.Second}, dial: both},
 		"an address is dead":                  {dial: []string{"best", "dead"}},
 	} {
 		withFirstSync(t, func(f *firstSync) {
-			best := f.chain("best", 200, 10)
+			body := "best"
+			if c.pace.body > 0 { // the server would collect small ones, and send them together
+				body = strings.Repeat(".", 40<<10)
+			}
+			best := f.chain(body, 200, 10)
 			f.serve("stray", f.chain("stray", c.stray, c.weight), pace{})
 			f.start(c.dial...)
 			f.pass(c.late)
 			f.serve("best", best, c.pace)
-			f.pass(10 * time.Minute)
+			f.pass(20 * time.Minute)
 			assert.Equal(t, f.tip(best).String(), f.tip(f.ours).String(), name)
 			assert.False(t, f.holdsBack(), name)
 		})
