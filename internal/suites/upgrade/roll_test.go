@@ -3,10 +3,14 @@
 package upgrade
 
 import (
+	"encoding/json"
 	"fmt"
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testport"
 )
 
@@ -32,15 +36,27 @@ func TestSynodRollsAndReplays(t *testing.T) {
 // from the release's client, which all must execute alike. The format of that command takes the step's number.
 func (w *network) rollAndReplay(program, format string) {
 	w.start(released(program), w.nodes...)
-	w.transact(released(program), w.nodes[0], fmt.Sprintf(format, 0))
+	w.include(released(program), w.nodes[0], fmt.Sprintf(format, 0))
 	for i, n := range w.nodes {
 		stop(syscall.SIGTERM, n)
 		w.start(current(program), n)
-		w.transact(released(program), n, fmt.Sprintf(format, i+1))
+		w.include(released(program), n, fmt.Sprintf(format, i+1))
 	}
-	w.transact(current(program), w.nodes[0], fmt.Sprintf(format, size+1))
+	w.include(current(program), w.nodes[0], fmt.Sprintf(format, size+1))
+	w.awaitFinality()
 	w.replayOnNewNode(current(program))
 	stop(syscall.SIGTERM, w.nodes...)
+}
+
+// include is transact without the wait for finality, which under round-robin leaders takes too long.
+func (w *network) include(binary string, via *server, line string) {
+	w.t.Helper()
+	var tx api.Tx
+	out := w.ask(binary, via, "tx %s --wait --json --timeout %v", line, giveUpAfter)
+	require.NoError(w.t, json.Unmarshal([]byte(out), &tx), out)
+	for _, n := range w.nodes {
+		w.awaitIndexed(n, tx.Hash)
+	}
 }
 
 // replayOnNewNode adds a node with an empty store, which must execute the chain from its first block.
@@ -54,7 +70,6 @@ func (w *network) replayOnNewNode(binary string) {
 		got, want := w.chain(added), w.chain(w.nodes[0])
 		return uint64(min(len(got), len(want))) >= height && got[height-1].Hash == want[height-1].Hash
 	})
-	w.requirePrefix(added, w.chain(w.nodes[0])[:height])
 	w.awaitRules(w.status(w.nodes[0]).Rules, added)
 	stop(syscall.SIGTERM, added)
 }

@@ -86,8 +86,8 @@ func testStoredNetwork(t *testing.T, protocol string, staking bool, killed int) 
 	l.settle()
 	w.awaitFinality()
 	w.requirePrefix(w.nodes[0], stored.Blocks)
-	l.requireIndexed(w.nodes[0])
-	l.requireIndexed(w.nodes[size-1])
+	w.awaitIndexed(w.nodes[0], l.accepted...)
+	w.awaitIndexed(w.nodes[size-1], l.accepted...)
 	require.True(t, !staking || w.bonded(w.nodes[0]), "the bond is lost")
 	if staking && listed(releases[*commit].outdatedRules, protocol) {
 		l.switchRules(stored.Blocks)
@@ -104,16 +104,16 @@ func continues(protocol string, staking bool) bool {
 	return source.Live() || long.On() || staking == r.staking && listed(r.shapes+" "+r.outdatedRules, protocol)
 }
 
-// requireIndexed looks up every accepted transfer. A node indexes the blocks of the first two releases
-// in the background.
-func (l *load) requireIndexed(n *server) {
-	l.t.Helper()
+// awaitIndexed waits until a node finds the block of each transaction. It indexes the blocks of the first
+// two releases in the background.
+func (w *network) awaitIndexed(n *server, ids ...chain.Hash) {
+	w.t.Helper()
 	client, err := api.NewClient(n.url())
-	require.NoError(l.t, err)
+	require.NoError(w.t, err)
 	defer client.Close()
-	for _, id := range l.accepted {
-		await(l.t, fmt.Sprintf("%s finds the block of %v", n.name, id), func() bool {
-			tx, err := client.Tx(l.t.Context(), id)
+	for _, id := range ids {
+		await(w.t, fmt.Sprintf("%s finds the block of %v", n.name, id), func() bool {
+			tx, err := client.Tx(w.t.Context(), id)
 			return err == nil && tx.Block != nil
 		})
 	}
