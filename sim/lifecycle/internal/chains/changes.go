@@ -186,10 +186,11 @@ func (w *network) halt(ctx context.Context, r *rand.Rand) error {
 
 // rulesPlan is what the operators have configured about the versions of the protocol's rules.
 type rulesPlan struct {
-	capped   bool // at version 0
-	ready    uint32
-	due      uint32 // the version that every healthy node runs
-	switched bool   // all nodes have reported the newest version
+	capped    bool // at version 0
+	ready     uint32
+	due       uint32 // the version that every healthy node runs
+	unordered bool   // the ceiling is lifted, and the operators have yet to ask for the newest version
+	switched  bool   // all nodes have reported the newest version
 }
 
 func (p rulesPlan) apply(t *home.Tuning) {
@@ -213,6 +214,7 @@ func (w *network) switchRules(ctx context.Context, r *rand.Rand) error {
 func (w *network) liftCeiling(ctx context.Context, r *rand.Rand) error {
 	w.Logf(ctx, "the operators lift the ceiling of the rules")
 	w.rules.capped, w.rules.due = false, w.protocol.Traits.ReadyFor
+	w.rules.unordered = w.protocol.switchesOnRequest()
 	return w.restartEach(ctx, r, w.present(), func(*member) {})
 }
 
@@ -221,6 +223,7 @@ func (w *network) orderSwitch(ctx context.Context, r *rand.Rand) error {
 		return nil
 	}
 	w.Logf(ctx, "the operators ask for rule version %d", w.protocol.Traits.Version)
+	w.rules.unordered = false
 	w.rules.ready, w.rules.due = w.protocol.Traits.Version, w.protocol.Traits.Version
 	return w.restartEach(ctx, r, w.present(), func(*member) {})
 }
@@ -229,8 +232,8 @@ func (w *network) orderSwitch(ctx context.Context, r *rand.Rand) error {
 func (p protocol) switchesOnRequest() bool { return p.Traits.ReadyFor < p.Traits.Version }
 
 // awaitsOrder reports whether a condition rightly warns that the operators have not asked for the newest rules yet.
-func (w *network) awaitsOrder(c health.Condition) bool {
-	return c.Kind == health.WrongVersion && c.Warning && w.oldRules && w.rules.due < w.protocol.Traits.Version
+func (p rulesPlan) awaitsOrder(c health.Condition) bool {
+	return c.Kind == health.WrongVersion && c.Warning && p.unordered
 }
 
 // finalityLag is how many blocks the tip is usually ahead of the final one.

@@ -117,7 +117,7 @@ func (w *network) unhealthy(ctx context.Context, height chain.BlockNo) error {
 		}
 		conditions := slices.DeleteFunc(slices.Clone(query(ctx, m.health.Conditions)), w.missesOnlyAbsent)
 		conditions = slices.DeleteFunc(conditions, func(c health.Condition) bool { return c.Kind == health.Unseated }) // events take seats
-		conditions = slices.DeleteFunc(conditions, w.awaitsOrder)
+		conditions = slices.DeleteFunc(conditions, w.rules.awaitsOrder)
 		// No node can repair the rules that the ledger has chosen.
 		conditions = slices.DeleteFunc(conditions, func(c health.Condition) bool { return c.Kind == health.OutdatedLedger })
 		switch s := query(ctx, n.Status); {
