@@ -45,7 +45,7 @@ func backlog(protocol string, heavy bool) func(*testing.T, int) costs {
 			included := 0
 			for included < senders/2 {
 				c.Reach(c.Height(0)+1, 0)
-				included = senders - nodetest.Query(c, pool.Snapshot).Len
+				included = senders - nodetest.Query(c, pool.Lagging().Snapshot).Len // the exact one would add checks
 				require.Less(c, int(c.Height(0)), 10+senders/40, "blocks stay full")
 			}
 			found = costs{blockChecks: 100 * charges / included}
