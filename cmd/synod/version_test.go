@@ -138,13 +138,14 @@ func TestRepeatAfterAnUpgradeDoesNotPayTwice(t *testing.T) {
 	at := fmt.Sprint("--node=", port)
 	const arrived = "tx send --home net --from bob --to node0 --amount 5 --wait "
 	const lost = "tx send --home net --from carol --to node0 --amount 5 --wait "
-	require.ErrorContains(t, failure(t, arrived+"--node="+failingProxy(t, port, true)), "repeat only the same command")
-	require.ErrorContains(t, failure(t, lost+"--node="+failingProxy(t, port, false)), "repeat only the same command")
+	require.ErrorContains(t, failure(t, arrived+"--node="+failingProxy(t, port, true)), "repeat the same command")
+	require.ErrorContains(t, failure(t, lost+"--node="+failingProxy(t, port, false)), "repeat the same command")
 
 	height := awaitFinal(t, port, 0).Final + 50
 	run(t, program(), fmt.Sprint("tx upgrade --home net --from alice --validator node0 --wait --height ", height), at)
 	awaitFinal(t, port, height)
-	require.ErrorContains(t, failure(t, arrived+at), "nothing was sent")
-	require.ErrorContains(t, failure(t, lost+at), "nothing was sent")
-	require.Contains(t, run(t, program(), lost, at), "nonce 0")
+	for _, nonce := range []string{"nonce 0", "nonce 1"} { // the repeat, and then a new payment
+		require.Contains(t, run(t, program(), arrived, at), nonce)
+		require.Contains(t, run(t, program(), lost, at), nonce)
+	}
 }

@@ -37,3 +37,16 @@ func (h *handler) txHash(ctx context.Context, text string) (id chain.Hash, _ err
 		return found[0], nil
 	}
 }
+
+// indexedDigits is how much of a hash a node's index of transactions holds.
+const indexedDigits = 40
+
+// isMistyped reports whether the index has taken a hash for another that differs only in later digits.
+// A receipt rules that out, since it comes from the block.
+func (h *handler) isMistyped(ctx context.Context, t Tx) bool {
+	if t.Block == nil || t.Receipt != nil {
+		return false
+	}
+	found, _ := h.node.TxsWithPrefix(ctx, t.Hash.String()[:indexedDigits], 1) // without the block, the index's answer stands
+	return len(found) > 0 && found[0] != t.Hash
+}

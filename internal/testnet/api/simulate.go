@@ -12,6 +12,10 @@ type Simulation struct {
 	Receipt Result `json:"receipt"`
 	Work    int64  `json:"work"`
 	Space   int    `json:"space"`
+
+	// Current says that the state is under a minute old, and that the node has no pending transaction of the
+	// sender. Otherwise a failure foretells nothing: the transaction may need one of those, or a later time.
+	Current bool `json:"current,omitempty"`
 }
 
 func (h *handler) simulateRoute() Route {

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/stm"
 )
 
 // Result implements api.ResultReader. The receipt of a pruned block is gone.
@@ -109,7 +112,24 @@ func (n *Node) Simulate(ctx context.Context, raw []byte) (out api.Simulation, _ 
 			return &api.InvalidError{Reason: err}
 		}
 		out = api.Simulation{Height: height, Receipt: *shownReceipt(run.Receipt), Work: run.Work, Space: run.Space}
+		out.Current = err == nil && n.isCurrent(ctx, s, raw)
 		return err
 	})
 	return out, err
+}
+
+// currentMax is the age of the tip from which a dry run is not current. A quiet chain may need the very
+// transaction to make a block with a later time, so a wallet that trusted its failure could never send it.
+const currentMax = time.Minute
+
+// isCurrent returns api.Simulation.Current for a dry run on s. It is false if the node cannot tell.
+func (n *Node) isCurrent(ctx context.Context, s ledgerState, raw []byte) bool {
+	tip, err := stm.Query(ctx, n.Core.Tip)
+	if err != nil || env.Now(ctx).Sub(n.cfg.Genesis.SlotStart(tip.Point.Slot)) >= currentMax {
+		return false
+	}
+	sender := n.app.Transfer(raw).Text("from")
+	applied, err := s.account(sender)
+	pending, pendingErr := n.states.account(ctx, sender)
+	return err == nil && pendingErr == nil && applied.Next == pending.Next
 }

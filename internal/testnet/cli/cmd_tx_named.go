@@ -21,6 +21,9 @@ func (p *program) sendNamed(ctx context.Context, o sendOptions, flags *drafter) 
 	if o.name == "" { // as from a shell variable that is not set
 		return fmt.Errorf("--%s is empty, want a name such as the number of an order", o.nameFlag)
 	}
+	if o.again {
+		return fmt.Errorf("--%s has no meaning with --%s: give another payment another name", o.againFlag, o.nameFlag)
+	}
 	w, err := flags.wallet()
 	if err != nil {
 		return err

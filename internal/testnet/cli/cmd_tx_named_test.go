@@ -16,6 +16,7 @@ import (
 
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/payment"
@@ -57,6 +58,7 @@ func TestNameStandsForOnePayment(t *testing.T) {
 		u.fails(pay+other, "belongs to a payment with another")
 	}
 	u.fails(pay+" --payment-id=", "is empty")
+	u.fails(pay+" --again", "another name")
 	u.hasPaid(1)
 	u.ok(pay + "2")
 	u.hasPaid(2)
@@ -65,8 +67,8 @@ func TestNameStandsForOnePayment(t *testing.T) {
 func TestNamedPaymentKeepsItsFailure(t *testing.T) {
 	u := newWalletUser(t)
 	u.startNode()
-	const pay = "tx send --home DIR/net --node PORT --from alice --payment-id a"
-	require.Equal(t, u.fails(pay, "in a block, but failed"), u.fails(pay, "in a block, but failed"))
+	const pay = "tx send --home DIR/net --from alice --payment-id a --node "
+	require.Equal(t, u.fails(pay+u.withoutDryRun(), "in a block, but failed"), u.fails(pay+"PORT", "in a block, but failed"))
 	payingUser{walletUser: u}.hasPaid(1)
 }
 
@@ -78,9 +80,9 @@ func TestNamedPaymentNeedsItsJournal(t *testing.T) {
 }
 
 // newStalledUser pays at a node without a quorum, where every transaction stays pending.
-func newStalledUser(t *testing.T) payingUser {
+func newStalledUser(t *testing.T, a *app.App) payingUser {
 	t.Parallel()
-	u := &walletUser{T: t, app: paymentLedger(t, 1), dir: t.TempDir(), port: testport.Reserve(t, 4)}
+	u := &walletUser{T: t, app: a, dir: t.TempDir(), port: testport.Reserve(t, 4)}
 	u.ok(fmt.Sprint("init --out DIR/net --nodes 2 --consensus tendermint --http-port PORT --p2p-port ", u.port+2))
 	var node sync.WaitGroup
 	t.Cleanup(node.Wait)
@@ -94,7 +96,7 @@ func newStalledUser(t *testing.T) payingUser {
 
 func TestNamedPaymentNeitherBlocksNorReplacesAnother(t *testing.T) {
 	long.SkipUnlessWide(t)
-	u := newStalledUser(t)
+	u := newStalledUser(t, paymentLedger(t, 1))
 	u.interrupt(payBob+"PORT --payment-id lost", false)
 	rival := strings.Fields(u.ok(payBob + "PORT --amount 6"))[0]
 

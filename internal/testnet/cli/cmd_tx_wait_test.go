@@ -176,7 +176,8 @@ func TestLostAnswerIsNoPlainFailure(t *testing.T) {
 			return signed
 		}
 		sign()
-		u.fails(payBob+losing(), fmt.Sprintf("the payment may have been made: check transaction %v with tx show", id))
+		u.fails(payBob+losing(), fmt.Sprintf("the payment may have been made, since transaction %v may have reached", id))
+		u.ok(payBob + "PORT")
 		u.ok("tx submit --node " + losing() + " " + sign())
 		paid += 2
 		u.hasPaid(paid)

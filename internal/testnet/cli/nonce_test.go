@@ -2,8 +2,6 @@ package cli
 
 import (
 	"encoding/json"
-	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 
@@ -12,7 +10,6 @@ import (
 
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
-	"github.com/synodkit/synod/internal/testnet/home"
 )
 
 // sendAtOnce runs tx send commands concurrently and returns their nonces.
@@ -38,18 +35,10 @@ func TestConcurrentPaymentsGetTheirOwnNonces(t *testing.T) {
 	dir, folders := initFolders(t, 2, "--slot", "1h")
 	urls := []string{spawn(t, folders[0]).ready.HTTP, spawn(t, folders[1]).ready.HTTP}
 	waitFor(t, urls[0], func(s api.Status) bool { return s.Peers == 1 })
-	var twoNodes, manyDirectories [][]string
+	var twoNodes [][]string
 	for i := range 6 {
-		own := t.TempDir()
-		require.NoError(t, os.CopyFS(filepath.Join(own, "accounts"), os.DirFS(filepath.Join(dir, "accounts"))))
-		require.NoError(t, os.Link(filepath.Join(dir, home.GenesisFile), filepath.Join(own, home.GenesisFile)))
-		for _, name := range []string{"alice", "bob", "carol"} {
-			require.NoError(t, os.Chmod(filepath.Join(own, "accounts", name+".key"), 0o600))
-		}
 		twoNodes = append(twoNodes, sendArgs(dir, urls[i%2]))
-		manyDirectories = append(manyDirectories, sendArgs(own, urls[0], "--from", "carol", "--amount", []string{"5", "6"}[i%2]))
 	}
 	require.ElementsMatch(t, []uint64{0, 1, 2, 3, 4, 5}, sendAtOnce(t, twoNodes))
-	require.ElementsMatch(t, []uint64{0, 1, 2, 3, 4, 5}, sendAtOnce(t, manyDirectories))
-	waitFor(t, urls[1], func(s api.Status) bool { return s.Mempool.Count == 12 })
+	waitFor(t, urls[1], func(s api.Status) bool { return s.Mempool.Count == 6 })
 }

@@ -42,7 +42,7 @@ func (u payingUser) payBeforeAnUpgrade() {
 func TestRepeatFindsAPaymentFromBeforeANewDefaultFee(t *testing.T) {
 	u := newUpgradingUser(t, 7)
 	u.payBeforeAnUpgrade()
-	u.fails(payBob+"PORT", "nothing was sent")
+	u.ok(payBob + "PORT")
 	u.hasPaid(1)
 }
 
@@ -51,9 +51,9 @@ func TestRepeatAfterAnUpgradeTakesNoFreeNonceAsProof(t *testing.T) {
 	long.SkipUnlessWide(t)
 	u := newUpgradingUser(t, 0)
 	u.payBeforeAnUpgrade()
-	u.fails(payBob+u.proxy("/account/", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, `{"next_nonce": 0}`)
-	}), "nothing was sent")
+	u.fails(payBob+u.laggingNode(u.node.ServeHTTP), "with tx show before you pay again")
+	u.hasPaid(1)
+	u.ok(payBob + "PORT")
 	u.hasPaid(1)
 }
 
@@ -62,7 +62,7 @@ func TestRepeatFindsAPaymentOfALaterVersion(t *testing.T) {
 	u := newUpgradingUser(t, 0)
 	u.upgrade()
 	u.payUnnoticed(http.StatusBadGateway)
-	u.fails(payBob+"PORT --app-version 0", "nothing was sent")
+	u.ok(payBob + "PORT --app-version 0")
 	u.hasPaid(1)
 }
 

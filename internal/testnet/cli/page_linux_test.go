@@ -141,6 +141,11 @@ func TestCommandsOnATerminal(t *testing.T) {
 			stop()
 			node.Wait()
 			return ""
+		case "sign": // into the file "signed"
+			var out strings.Builder
+			require.NoError(t, Run(t.Context(), s.app, s.args(d.Input), &out, io.Discard))
+			require.NoError(t, os.WriteFile("signed", []byte(out.String()), 0o600))
+			return ""
 		case "pipe":
 			var out strings.Builder
 			require.NoError(t, Run(t.Context(), s.app, s.args(d.Input), &out, &out))

@@ -111,7 +111,7 @@ func TestSendCanBeRepeatedAfterARefusal(t *testing.T) {
 	refuse := func(delivered bool) {
 		lagging := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch {
-			case r.Method == http.MethodPost:
+			case r.URL.Path == "/tx":
 				if delivered {
 					u.deliver(r)
 				}
@@ -139,7 +139,7 @@ func TestSendCanBeRepeatedAfterARefusal(t *testing.T) {
 	}
 }
 
-func TestSendFailsOnceIfAnEqualPaymentTakesItsNonce(t *testing.T) {
+func TestSendFailsIfAnEqualPaymentTakesItsNonce(t *testing.T) {
 	u := newSaltingUser(t)
 	signed := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 5"))
 	u.fails(payBob+u.proxy("/tx", func(w http.ResponseWriter, r *http.Request) {
@@ -147,8 +147,11 @@ func TestSendFailsOnceIfAnEqualPaymentTakesItsNonce(t *testing.T) {
 		assert.NoError(u, err)
 		u.node.ServeHTTP(w, r)
 	}), "another wallet may use this key")
+	for range 2 {
+		u.fails(payBob+"PORT", "add --again")
+	}
 	u.hasPaid(1)
-	u.ok(payBob + "PORT")
+	u.ok(payBob + "PORT --again")
 	u.hasPaid(2)
 }
 
@@ -158,8 +161,7 @@ func TestWaitOutlastsANodeThatLacksTheTransaction(t *testing.T) {
 	u.hasPaid(1)
 }
 
-// A script that learns from the chain that its payment has run goes on to the next, which may be equal.
-func TestEqualCommandIsNotTakenForARetry(t *testing.T) {
+func TestEqualCommandFinishesAFailedOne(t *testing.T) {
 	u := newSaltingUser(t)
 	loseAnswer := func(delivered bool) {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -178,13 +180,12 @@ func TestEqualCommandIsNotTakenForARetry(t *testing.T) {
 	loseAnswer(false)
 	u.ok(payBob + "PORT")
 	u.hasPaid(1)
-	for i, node := range []string{"PORT", u.proxy("/tx/", http.NotFound)} { // the second lags or has pruned
-		loseAnswer(true)
-		u.fails(payBob+node, "nothing was sent")
-		u.hasPaid(2 + 2*i)
-		u.ok(payBob + "PORT")
-		u.hasPaid(3 + 2*i)
-	}
+	loseAnswer(true)
+	u.fails(payBob+u.proxy("/tx/", http.NotFound), "nothing was sent") // this node lags or has pruned
+	u.ok(payBob + "PORT")
+	u.hasPaid(2)
+	u.ok(payBob + "PORT")
+	u.hasPaid(3)
 }
 
 func TestRepeatedCommandReplacesNoOtherPayment(t *testing.T) {
@@ -196,14 +197,14 @@ func TestRepeatedCommandReplacesNoOtherPayment(t *testing.T) {
 	u.fails("tx send --fee 10"+payment+refusing, "insufficient funds")
 	u.ok("tx submit --node PORT " + u.ok("tx sign"+payment+"PORT"))
 	u.fails("tx send --fee 10"+payment+"PORT", "nothing was sent")
-	require.Contains(t, u.ok("tx send --fee 10"+payment+"PORT"), "nonce 1")
+	require.Contains(t, u.ok("tx send --again --fee 10"+payment+"PORT"), "nonce 1")
 }
 
 // laggingNode returns the URL of a node that knows of no transaction, and answers each new one with post.
 func (u payingUser) laggingNode(post http.HandlerFunc) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case r.Method == http.MethodPost:
+		case r.URL.Path == "/tx":
 			post(w, r)
 		case strings.HasPrefix(r.URL.Path, "/account/"):
 			fmt.Fprint(w, `{"next_nonce": 0}`)
@@ -278,7 +279,7 @@ func TestRepeatedSendWaitsForANodeThatIsBehind(t *testing.T) {
 	earlier := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 6"))
 	failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case r.Method == http.MethodPost:
+		case r.URL.Path == "/tx":
 			http.Error(w, `{"error": "full"}`, http.StatusServiceUnavailable)
 		case strings.HasPrefix(r.URL.Path, "/account/"):
 			fmt.Fprint(w, `{"next_nonce": 1}`)

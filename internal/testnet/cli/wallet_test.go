@@ -145,7 +145,7 @@ func TestResultsAndHistoryUnderAnEarlyRelease(t *testing.T) {
 	u.startNode()
 	const failed = "failed (refused): closed"
 	var sent api.Tx
-	require.NoError(t, json.Unmarshal([]byte(u.fails("tx send --home DIR/net --node PORT --from alice --buy --price 12.50 --wait --json", failed)), &sent))
+	require.NoError(t, json.Unmarshal([]byte(u.fails("tx send --home DIR/net --from alice --buy --price 12.50 --wait --json --node "+u.withoutDryRun(), failed)), &sent))
 	require.Equal(t, was.Hash, sent.Hash, "it is signed for the version in force")
 	for _, command := range []string{"block --node PORT", "chain --node PORT --from"} {
 		line := fmt.Sprint(command, " ", sent.Block.Height)

@@ -32,7 +32,13 @@ type Order struct {
 	Action string    `json:"action"`
 	From   string    `json:"from"` // one of Config.Accounts
 	Args   spec.Args `json:"args"` // as typed; an address may be an account's name
-	ID     string    `json:"id"`   // if set, all orders with it are one payment on a kvledger chain
+	ID     string    `json:"id"`   // if set, all orders with it are one payment
+}
+
+// Uncertain marks an error of Config.Send after which the payment may have run. The page then repeats the order.
+// It gives up after status 400, and after any other error of an order's first attempt.
+func Uncertain(err error) error {
+	return &api.StatusError{Status: http.StatusGatewayTimeout, Reason: err.Error()}
 }
 
 // sendTimeout is below the server's limit. A browser may repeat a request that gets no answer, and so pay twice.
@@ -64,6 +70,9 @@ func (d *Dashboard) send(r *http.Request) (receipt api.Receipt, err error) {
 	}
 	if !slices.ContainsFunc(d.config.Accounts, func(a Account) bool { return a.Name == o.From }) {
 		return receipt, invalid("from is %.80q, which is no account of this network", o.From)
+	}
+	if err := checkRunning(n); err != nil {
+		return receipt, err
 	}
 	client, err := connect(n)
 	if err != nil {
@@ -130,6 +139,14 @@ func (d *Dashboard) node(ctx context.Context, i int) (Node, error) {
 		return Node{}, invalid("node is %d, want 0 to %d", i, len(nodes)-1)
 	}
 	return nodes[i], nil
+}
+
+// checkRunning gives a status that lets an open payment wait for the node.
+func checkRunning(n Node) error {
+	if n.State == Running {
+		return nil
+	}
+	return &api.StatusError{Status: http.StatusServiceUnavailable, Reason: n.Name + " is " + n.State}
 }
 
 func decode[T any](r *http.Request) (body T, err error) {

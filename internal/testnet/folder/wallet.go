@@ -26,7 +26,6 @@ type Wallet struct {
 
 	Version *uint32                                     // to sign for; nil leaves that to App.Offline
 	Decrypt func(home.Account) (sign.PrivateKey, error) // without it, an encrypted key cannot sign
-	Resumed func()                                      // if set, Send calls it after it has gone on with an earlier transaction
 }
 
 // OpenWallet returns the wallet of a network's directory, or of the network that a node's folder is in.

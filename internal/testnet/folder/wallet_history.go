@@ -29,10 +29,13 @@ type sentTransfer struct {
 	Node  string     `json:"node"`          // peer ID
 	Era   uint64     `json:"era,omitempty"` // of that node
 	Salt  uint32     `json:"salt,omitempty"`
-	Open  bool       `json:"open,omitempty"` // it has left, and no node has confirmed it
+	Open  bool       `json:"open,omitempty"` // it has left, and its command has not reported an outcome
 
-	Refused bool `json:"refused,omitempty"` // it is open, and its command has reported a refusal
-	Named   bool `json:"named,omitempty"`   // its payment is in the journal, which settles it
+	Refused bool   `json:"refused,omitempty"` // it is open, and its command has reported a refusal
+	Taken   bool   `json:"taken,omitempty"`   // Node has confirmed it, as it has each entry that is not open
+	Named   bool   `json:"named,omitempty"`   // its payment is in the journal, which settles it
+	Fee     string `json:"fee,omitempty"`     // on a kvledger chain, where a repeat may offer another
+	Order   string `json:"order,omitempty"`   // see UnnamedPayment
 
 	Checksum uint32 `json:"checksum,omitempty"` // of an open entry; releases up to v0.5.0 write none
 }
@@ -44,9 +47,11 @@ func (s sentTransfer) checksum() uint32 {
 
 func (s sentTransfer) isDamaged() bool { return s.Checksum != 0 && s.Checksum != s.checksum() }
 
+func (s sentTransfer) isConfirmed() bool { return !s.Open || s.Taken }
+
 // holdsElsewhere reports whether another node than peer has taken s with a nonce.
 func (s sentTransfer) holdsElsewhere(nonce uint64, peer string) bool {
-	return !s.Open && s.Node != peer && s.Nonce == nonce
+	return s.isConfirmed() && s.Node != peer && s.Nonce == nonce
 }
 
 // history lists the last transactions of an account, oldest first. A payment goes on without it, as
@@ -60,7 +65,11 @@ type history struct {
 
 // history returns that of a key, for a node in an era. The caller holds the key's lock.
 func (w Wallet) history(k Key, era uint64) *history {
-	h := readHistory(filepath.Join(w.Dir, "accounts", k.Name+home.HistorySuffix))
+	dir := filepath.Join(w.Dir, "accounts")
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) { // as in the folder of a node or a signer
+		dir = w.Dir
+	}
+	h := readHistory(filepath.Join(dir, k.Name+home.HistorySuffix))
 	h.enterEra(era)
 	return h
 }
@@ -83,7 +92,7 @@ func (h *history) check() error {
 	if !h.damaged {
 		return nil
 	}
-	return fmt.Errorf("nothing was sent: %s is damaged or cannot be read, and lists a transaction that no node has confirmed; "+
+	return fmt.Errorf("nothing was sent: %s is damaged or cannot be read, and lists an open payment; "+
 		"find out whether the key's failed commands have paid, and then delete that file", h.file)
 }
 
@@ -122,9 +131,34 @@ func (h *history) forget(id chain.Hash) {
 	h.save()
 }
 
+// settle ends an open entry, and reports whether the file now lacks it as an open one. A confirmed one keeps its nonce.
+func (h *history) settle(id chain.Hash) bool {
+	s, found := h.find(id)
+	if !found || !s.Open {
+		return true
+	}
+	if !s.Taken {
+		h.remove(id)
+		return h.save()
+	}
+	s.Open, s.Refused = false, false
+	return h.put(s)
+}
+
+func (h *history) find(id chain.Hash) (sentTransfer, bool) {
+	i := slices.IndexFunc(h.entries, func(s sentTransfer) bool { return s.Hash == id })
+	if i < 0 {
+		return sentTransfer{}, false
+	}
+	return h.entries[i], true
+}
+
 // enterEra drops the confirmations from before a restore of the whole chain, whose nonces may be free again.
 func (h *history) enterEra(era uint64) {
 	h.entries = slices.DeleteFunc(h.entries, func(s sentTransfer) bool { return s.Era < era && !s.Open })
+	for i, s := range h.entries {
+		h.entries[i].Taken = s.Taken && s.Era >= era
+	}
 }
 
 func (h *history) remove(id chain.Hash) {
@@ -157,10 +191,10 @@ func (h *history) markOpen() {
 	}
 }
 
-// confirmed returns the last transaction with a nonce that a node has taken, if there is one.
-func (h *history) confirmed(nonce uint64) (chain.Hash, bool) {
+// rival returns the last other transaction with the nonce of t that a node has taken, if there is one.
+func (h *history) rival(t sentTransfer) (chain.Hash, bool) {
 	for _, s := range slices.Backward(h.entries) {
-		if s.Nonce == nonce && !s.Open {
+		if s.Nonce == t.Nonce && s.Hash != t.Hash && s.isConfirmed() {
 			return s.Hash, true
 		}
 	}

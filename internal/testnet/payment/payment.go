@@ -8,7 +8,6 @@ import (
 	"math"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
@@ -126,20 +125,6 @@ func (p *payment) begin(ctx context.Context) error {
 		return err
 	}
 	return p.sendFirst(ctx, raw)
-}
-
-// rehearse returns the refusal of a dry run. No later refusal can end a payment: once its signature has
-// left, a proxy may have given it to another node too. Without a dry run the payment goes on.
-func (p *payment) rehearse(ctx context.Context, raw []byte) error {
-	ctx, cancel := env.WithTimeout(ctx, rehearsalMax)
-	defer cancel()
-	_, err := p.payer.node.Simulate(ctx, WithoutSignature(raw))
-	tooLarge := HasStatus(err, http.StatusRequestEntityTooLarge)
-	invalid := HasStatus(err, http.StatusBadRequest) && !strings.HasPrefix(err.Error(), WrongVersion)
-	if tooLarge || invalid {
-		return permanent{fmt.Errorf("%w: %w", ErrRefused, err)}
-	}
-	return nil
 }
 
 func (p *payment) sendFirst(ctx context.Context, raw []byte) error {

@@ -3,6 +3,7 @@ package up
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/dashboard"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/testnet/payment"
 	"github.com/synodkit/synod/internal/testnet/replica"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -77,16 +79,30 @@ func (n *network) dashboardConfig() dashboard.Config {
 		}
 		w, err := w.ForNode(ctx, to)
 		if err != nil {
-			return chain.Hash{}, err
+			return chain.Hash{}, &api.StatusError{Status: http.StatusServiceUnavailable, Reason: err.Error()}
 		}
 		draft, err := w.Draft(o.Action, o.From, o.Args)
 		if err != nil {
 			return chain.Hash{}, err
 		}
-		raw, err := w.Send(ctx, to, draft)
-		return chain.HashOf(raw), err
+		return sendUnnamed(ctx, w, to, draft, o.ID)
 	}
 	return c
+}
+
+func sendUnnamed(ctx context.Context, w folder.Wallet, to *api.Client, d folder.Draft, order string) (id chain.Hash, _ error) {
+	report := func(raw []byte, _ bool) error {
+		id = chain.HashOf(raw)
+		return nil
+	}
+	switch err := w.Send(ctx, to, folder.UnnamedPayment{Draft: d, Order: order, Report: report}); {
+	case errors.As(err, new(folder.UncertainError)):
+		return id, dashboard.Uncertain(err)
+	case err == nil, payment.HasStatus(err, http.StatusBadRequest):
+		return id, err
+	default: // it says nothing of an earlier call with this order
+		return id, &api.StatusError{Status: http.StatusServiceUnavailable, Reason: err.Error()}
+	}
 }
 
 // sendNamed returns as soon as the node holds an order's payment, since finality can outlast a request.
@@ -102,6 +118,9 @@ func sendNamed(ctx context.Context, w folder.Wallet, to *api.Client, o dashboard
 	final, err := w.SendOnce(ctx, to, folder.NamedPayment{Name: "dashboard " + o.ID, Action: o.Action, From: o.From, Args: o.Args, Seen: seen})
 	if held != nil {
 		return held.Hash, nil
+	}
+	if errors.Is(err, payment.ErrPending) {
+		err = dashboard.Uncertain(err)
 	}
 	return final.Hash, err
 }

@@ -106,7 +106,7 @@ func TestIndexerKilledAtRandomSeesEachEventOnce(t *testing.T) {
 func TestBlocksAndPaymentsAreFinal(t *testing.T) {
 	s := serve(t, giftApp(), "leaderschedule", home.Tuning{Depth: 12})
 	final := func() chain.BlockNo { return chain.BlockNo(s.await(func(api.Status) bool { return true }).Final) }
-	receipt, _ := client.Send(t.Context(), s.client(nil), s.app, from(1), gift{To: "bob"})
+	receipt, _ := client.Send(t.Context(), s.client(withoutDryRun), s.app, from(1), gift{To: "bob"})
 	afterSend := final()
 	c := s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		if r.URL.Path == "/status" { // of a node that is ahead

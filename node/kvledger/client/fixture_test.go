@@ -102,6 +102,14 @@ func from(i byte) kvledger.Envelope { return kvledger.Envelope{Key: sign.KeyFrom
 // fault answers a request in place of the node, to which it may pass it on.
 type fault func(w http.ResponseWriter, r *http.Request, node http.Handler)
 
+// withoutDryRun lets a client send what will fail.
+func withoutDryRun(w http.ResponseWriter, r *http.Request, node http.Handler) {
+	if r.URL.Path == "/simulate" {
+		node = http.NotFoundHandler()
+	}
+	node.ServeHTTP(w, r)
+}
+
 // site is one validator with a public port.
 type site struct {
 	*testing.T
