@@ -16,7 +16,9 @@ if (step === "genesis") {
   process.exit();
 }
 
-const client = await connect(url, { poll: 20 });
+// Without dry runs, failed transactions reach the blocks that the watcher reads.
+const withoutDryRun = (url, options) => (url.endsWith("/simulate") ? Promise.reject(new Error("lost")) : fetch(url, options));
+const client = await connect(url, { poll: 20, fetch: withoutDryRun });
 const send = (key, action, To, Amount) => client.send(key, action, { To, Amount: BigInt(Amount) });
 const newState = () => ({ accounts: new Map([customer, winner, owner, heir].map(({ address }) => [address, { spent: 0n, received: 0n }])) });
 

@@ -17,7 +17,15 @@ test("a payment, a failure and a refusal", async () => {
   const dry = await client.simulate(key, "send", { To, Amount: 5 });
   assert.equal(await client.query("bank.balances", To), undefined);
   assert.deepEqual((await client.send(key, "send", { To, Amount: 5 }, { budget: dry.work })).receipt, dry.receipt);
-  const failed = await client.send(key, "send", { To, Amount: 10000000000000001n }).catch((error) => error);
+  const tooMuch = { To, Amount: 10000000000000001n };
+  const balance = await client.balance(key.address);
+  await assert.rejects(client.send(key, "send", tooMuch), { code: "refused", message: /^nothing was sent.*insufficient funds/ });
+  assert.equal(await client.balance(key.address), balance);
+  const outdated = await connect(url, { poll: 20, fetch: async (url, options) => {
+    const response = await fetch(url, options);
+    return url.endsWith("/simulate") ? Response.json({ ...await response.json(), current: false }) : response;
+  } });
+  const failed = await outdated.send(key, "send", tooMuch).catch((error) => error);
   assert.equal(failed.code, "failed");
   const { value: block } = await client.blocks(failed.outcome.height).next();
   assert.equal(block.transfers.find(({ hash }) => hash === failed.outcome.hash).amount, 10000000000000001n);
@@ -26,6 +34,20 @@ test("a payment, a failure and a refusal", async () => {
   assert.equal(typeof await client.query("bank.supply", {}), "bigint");
   assert.equal((await client.query("@version")).version, 0);
   await assert.rejects(connect(url, { genesis: To }), { code: "invalid" });
+});
+
+test("an id needs a journal, and a file journal outlasts its process", async () => {
+  const To = "99".repeat(32);
+  await assert.rejects(client.send(key, "send", { To, Amount: 5 }, { id: "order 17" }), { code: "invalid", message: /fileJournal/ });
+  const program = `import { connect, fileJournal, keyFromSeed } from "@synodkit/client";
+    const [url, seed, To] = process.argv.slice(1);
+    const client = await connect(url, { poll: 20, journal: fileJournal("journals/alice") });
+    await client.send(await keyFromSeed(seed), "send", { To, Amount: 5n }, { id: "../order 17" });`;
+  for (let run = 0; run < 2; run++) {
+    const child = spawn(process.execPath, ["--input-type=module", "-e", program, url, seed, To], { cwd: beside("."), stdio: "inherit" });
+    assert.deepEqual(await once(child, "exit"), [0, null]);
+  }
+  assert.equal(await client.balance(To), 5n);
 });
 
 test("an indexer that is killed at random sees each event once", async () => {

@@ -1,6 +1,7 @@
 // Pays across a restore. Arguments: the URLs of a chain and of its restored copy, and a seed.
 import assert from "node:assert/strict";
-import { connect, keyFromSeed } from "@synodkit/client";
+import { fileURLToPath } from "node:url";
+import { connect, fileJournal, keyFromSeed } from "@synodkit/client";
 
 const [lost, restored, seed] = process.argv.slice(2);
 const key = await keyFromSeed(seed);
@@ -12,7 +13,7 @@ async function forward(url, options) {
   if (!era || !url.includes("/account/")) return response;
   return Response.json({ ...await response.json(), origin: { era, height: 1 } });
 }
-const client = await connect(lost, { poll: 20, timeout: 60_000, fetch: forward });
+const client = await connect(lost, { poll: 20, timeout: 60_000, fetch: forward, journal: fileJournal(fileURLToPath(new URL("journal", import.meta.url))) });
 const pay = (Amount) => client.send(key, "send", { To, Amount }, { id: String(Amount) });
 
 await pay(1n);

@@ -1,8 +1,8 @@
 // Uses the packed module's types. It is checked, and not run.
-import { connect, type Client, type Key, type Outcome } from "@synodkit/client";
+import { connect, fileJournal, type Client, type Key, type Outcome } from "@synodkit/client";
 
 declare const key: Key;
-const client: Client = await connect("http://127.0.0.1:7700");
+const client: Client = await connect("http://127.0.0.1:7700", { journal: fileJournal("payments") });
 export const outcome: Outcome = await client.send(key, "send", { Amount: 5n }, { id: "order 17" });
 // @ts-expect-error A balance is a bigint.
 export const balance: number = await client.balance(key.address);

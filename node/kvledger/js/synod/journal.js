@@ -4,7 +4,7 @@
 import { sha256, utf8 } from "./bytes.js";
 import { locked } from "./lock.js";
 
-/** The default journal outside a page. All clients of a process share it. @type {Map<string, string>} */
+/** The default journal outside a page, for payments without an id. All clients of a process share it. @type {Map<string, string>} */
 const memory = new Map();
 /** @type {Journal} */
 export const memoryJournal = {

@@ -1,6 +1,7 @@
 export * from "./synod/client.js";
 export * from "./synod/types.js";
 export { SynodError } from "./synod/errors.js";
+export { fileJournal } from "./synod/filejournal.js";
 export { parseJSON } from "./synod/integers.js";
 export { toChecksumAddress, toHexAddress } from "./synod/address.js";
 export { fromHex, toHex } from "./synod/bytes.js";

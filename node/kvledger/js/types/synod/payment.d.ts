@@ -51,7 +51,7 @@ export class Payment {
     /** Takes a nonce and makes the first attempt. */
     begin(): Promise<void>;
     /**
-     * Throws the refusal of a dry run. Once a valid signature has left, no refusal ends a payment, since a
+     * Throws the refusal or the failure of a dry run. Once a valid signature has left, no refusal ends a payment, since a
      * proxy may have given it to another node too. Without a dry run the payment goes on.
      * @param {Schema} schema
      */

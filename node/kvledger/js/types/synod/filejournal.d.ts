@@ -1,0 +1,7 @@
+/**
+ * Returns a journal with a file for each item, in a directory that it creates. A crash leaves an item's old or
+ * new value. One process at a time may use it.
+ * @param {string} directory @returns {Journal}
+ */
+export function fileJournal(directory: string): Journal;
+import type { Journal } from "./types.js";
