@@ -32,6 +32,7 @@ func TestBrowserExplorer(t *testing.T) {
 
 	p.follow("Overview")
 	p.MustElement("#from").MustSelect("bob")
+	p.withoutDryRuns()
 	p.click("#send button")
 	p.shows("#sent", `failed in block \d+: the name is taken`)
 	p.click("#sent a")

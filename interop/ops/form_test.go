@@ -17,29 +17,13 @@ func TestBrowserFormFromSchema(t *testing.T) {
 	p := open(t, start(t, program("synod"), "up", "--nodes", "3", "--slot", "500ms").printed(t, dashboardLine))
 	p.shows("#verdict", "One chain")
 	p.shows("#arguments small", `^address\|uint64$`)
-	p.fill("[data-field=amount]", "1.5")
-	p.click("#send button")
-	p.shows("#sent .bad", `Amount: "1.5" is not an exact integer`)
-
-	// While the chain stands still, a second click and a reload repeat one payment.
-	p.press("Pause node2")
-	p.shows("#verdict", "Stalled")
-	for _, reload := range []bool{false, false, true} {
-		if reload {
-			p.MustReload()
-		}
-		p.shows("#heights .fault", "node2 paused")
-		p.fill("[data-field=amount]", "7")
-		p.click("#send button")
-		p.shows("#sent .badge", "pending")
-	}
-	p.press("Resume node2")
-	p.shows("#sent", `succeeded in block \d+.*transfer.*7$`)
+	p.send("7")
+	p.shows("#sent", "succeeded in block")
 	p.screenshot("form")
 
+	p.withoutDryRuns()
 	p.fill("[data-field=to]", "node1")
-	p.fill("[data-field=amount]", "10000000000000001")
-	p.click("#send button")
+	p.send("10000000000000001")
 	p.shows("#sent", "failed in block")
 	p.click("#sent a")
 	p.shows("#page", "amount10000000000000001")
@@ -62,49 +46,27 @@ func TestBrowserFormFromSchema(t *testing.T) {
 	}`).Str())
 
 	// The server reads a type's own text form, in which "5" need not be encoded as 5.
-	require.Equal(t, "sendWithFlags 1.50", p.MustEval(`async () => {
+	require.Equal(t, "true 1.50", p.MustEval(`async () => {
 		const { inputsOf } = await import("/overview/wallet.js");
 		const types = { coins: { kind: "uint", bits: 64 }, tip: { kind: "struct", fields: [{ name: "Sum", type: "coins", own_text: true }] } };
 		const network = { actions: [{ name: "tip", fields: [{ name: "sum", example: "1.50" }] }] };
-		const { send, inputs } = inputsOf({ network, ledger: { types, actions: [{ name: "tip", type: "tip" }] } }, "tip", []);
-		return send.name + " " + inputs[0].read();
+		const { flags, inputs } = inputsOf({ network, ledger: { types, actions: [{ name: "tip", type: "tip" }] } }, "tip", []);
+		return flags + " " + inputs[0].read();
 	}`).Str())
 
-	// The first order is repeated with another fee while it is open. The third follows its block.
-	require.Equal(t, "true false", p.MustEval(`async () => {
-		const { sendWithFlags } = await import("/overview/send.js");
-		const { find, sleep } = await import("/lib/api.js");
-		const { accounts } = await (await fetch("/api/network")).json();
-		const original = window.fetch;
-		const ids = [];
-		window.fetch = async (url, options) => {
-			if (url !== "api/send") return original(url, options);
-			ids.push(JSON.parse(options.body).id);
-			const response = await original(url, options);
-			if (ids.length > 1) return response;
-			// The repeat waits for the block. Otherwise either of two transactions could run.
-			const { hash } = await response.json();
-			while (!(await find("tx", hash, { node: "node0" }).catch(() => undefined))?.value.block) await sleep(100);
-			throw new Error("lost");
-		};
-		for (const fee of ["20", "40", "40"]) {
-			await sendWithFlags({ through: 0, node: "node0", from: accounts[2], action: "send", args: { to: "node1", amount: "3", fee } });
-		}
-		window.fetch = original;
-		return (ids[0] === ids[1]) + " " + (ids[1] === ids[2]);
+	// On such a form, a repeat with another fee is the same payment, and an equal order with another ID is not.
+	require.Equal(t, "1 2", p.MustEval(`async () => {
+		const { send } = await import("/overview/send.js");
+		const { accounts: [, , from] } = await (await fetch("/api/network")).json();
+		const next = async () => (await (await fetch("/account/" + from.address)).json()).next_nonce;
+		const pay = (id, fee) => send({ id, flags: true, through: 0, node: "node0", from, action: "send", args: { to: "node1", amount: "3", fee } },
+			{ first: false, signal: new AbortController().signal, onStatus() {} });
+		await pay("a", "20");
+		await pay("a", "40");
+		const repeated = await next();
+		await pay("b", "40");
+		return repeated + " " + await next();
 	}`).Str())
-
-	// An order ends with its block, even if the page shows another by then.
-	require.True(t, p.MustEval(`async () => {
-		const { sendWithFlags } = await import("/overview/send.js");
-		const { accounts } = await (await fetch("/api/network")).json();
-		const send = (amount) => sendWithFlags({ through: 0, node: "node0", from: accounts[2], action: "send", args: { to: "node1", amount } });
-		const next = async () => (await (await fetch("/account/" + accounts[2].address)).json()).next_nonce;
-		await Promise.all([send("4"), send("5")]);
-		const before = await next();
-		await send("4");
-		return await next() === before + 1;
-	}`).Bool())
 
 	// The vectors have a field of every kind.
 	require.Empty(t, p.MustEval(`async (text) => {

@@ -38,8 +38,9 @@ type Member struct {
 // Seats is the body of /validators.
 type Seats struct {
 	Current
-	Upcoming []Validator `json:"upcoming,omitempty"` // the set once all changes so far are in effect
-	Former   []Validator `json:"former,omitempty"`   // validators of the genesis that have no seat now
+	Upcoming      []Validator `json:"upcoming,omitempty"`       // the set once all changes so far are in effect
+	UpcomingEpoch uint64      `json:"upcoming_epoch,omitempty"` // the first with that set, if it differs from this one
+	Former        []Validator `json:"former,omitempty"`         // validators of the genesis that have no seat now
 }
 
 // Current lets Seats embed Validators under another name. Its own would hide the list from the OpenAPI description.

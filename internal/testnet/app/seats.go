@@ -1,6 +1,8 @@
 package app
 
 import (
+	"sort"
+
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/internal/testnet/api"
@@ -20,17 +22,28 @@ func (n *Node) Seats(tx *stm.Tx) api.Seats {
 			former = append(former, ledger.Validator{Key: v.Key})
 		}
 	}
-	return api.Seats{Current: n.Validators(tx), Upcoming: n.named(n.states.upcoming(tx).Validators), Former: n.named(former)}
+	upcoming := n.states.upcoming(tx)
+	seats := api.Seats{Current: n.Validators(tx), Upcoming: n.named(upcoming.Validators), Former: n.named(former)}
+	if !upcoming.SameSet(current) {
+		seats.UpcomingEpoch = upcoming.Number
+	}
+	return seats
 }
 
 // epochAfterNext returns an epoch in which the changes up to a slot are in effect. The next one may
 // have been settled before them. Only the ledger knows the length of an epoch, and its work may grow
-// with the distance, so the distance doubles until it is enough.
+// with the distance, so the distance doubles until it is enough. If the set changes, the result is
+// the first epoch that has the new one.
 func epochAfterNext(tip chain.Slot, epochAt func(chain.Slot) ledger.Epoch) ledger.Epoch {
 	current := epochAt(tip)
 	later := current
+	var distance chain.Slot
 	for ahead := chain.Slot(1); ahead <= lookAheadMax && later.Number < current.Number+2; ahead *= 2 {
-		later = epochAt(tip + ahead)
+		later, distance = epochAt(tip+ahead), ahead
 	}
-	return later
+	if later.SameSet(current) {
+		return later
+	}
+	first := sort.Search(int(distance), func(ahead int) bool { return epochAt(tip + chain.Slot(ahead)).SameSet(later) })
+	return epochAt(tip + chain.Slot(first))
 }

@@ -29,3 +29,18 @@ func TestLookAheadAsksOnlyAboutNearSlots(t *testing.T) {
 	})
 	require.Less(t, walked, chain.Slot(1<<24))
 }
+
+func TestLookAheadFindsTheFirstEpochOfANewSet(t *testing.T) {
+	for _, changed := range []uint64{8, 9} {
+		for _, tip := range []chain.Slot{700, 799} {
+			e := epochAfterNext(tip, func(slot chain.Slot) ledger.Epoch {
+				e := ledger.Epoch{Number: uint64(slot / 100), Validators: []ledger.Validator{{Weight: 1}}}
+				if e.Number >= changed {
+					e.Validators[0].Weight = 2
+				}
+				return e
+			})
+			require.Equal(t, changed, e.Number, "tip %d", tip)
+		}
+	}
+}

@@ -129,11 +129,12 @@ func (d *Dashboard) recentNodes(ctx context.Context) ([]nodeState, error) {
 }
 
 type description struct {
-	Network  string    `json:"network"`
-	Controls bool      `json:"controls"`
-	Accounts []Account `json:"accounts"`
-	Payees   []Account `json:"payees"`
-	Actions  []action  `json:"actions"`
+	Network  string     `json:"network"`
+	Genesis  chain.Hash `json:"genesis,omitzero"`
+	Controls bool       `json:"controls"`
+	Accounts []Account  `json:"accounts"`
+	Payees   []Account  `json:"payees"`
+	Actions  []action   `json:"actions"`
 }
 
 type action struct {
@@ -143,6 +144,7 @@ type action struct {
 
 func (d *Dashboard) describe(*http.Request) (description, error) {
 	out := description{Network: d.config.Network, Controls: d.config.Control != nil, Accounts: d.config.Accounts, Payees: d.config.Payees}
+	out.Genesis = d.config.Genesis
 	for _, a := range d.config.Actions {
 		out.Actions = append(out.Actions, action{a.Name, a.Fields})
 	}

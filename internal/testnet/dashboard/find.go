@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/roster"
@@ -53,6 +54,7 @@ func (d *Dashboard) find(r *http.Request) (found, error) {
 		}
 		for _, n := range worthAsking(nodes, r.FormValue("node"), kind) {
 			switch raw, err := lookUp(ctx, n.Node, kind, id, path); {
+			case err == nil && len(kinds) > 1 && kind == "account" && d.isMistypedHash(id, raw):
 			case err == nil:
 				text, err := json.MarshalIndent(raw, "", "  ")
 				return found{kind, n.Name, string(text)}, err
@@ -67,6 +69,17 @@ func (d *Dashboard) find(r *http.Request) (found, error) {
 		refused = api.NotFound("no running node has a block, transaction, account or entry %.200q", id)
 	}
 	return found{}, cmp.Or(failed, refused, errors.New("no node answers"))
+}
+
+// isMistypedHash reports whether a search for a hash has only found an account that nobody has used or named.
+// Where addresses are keys, every hash is such an account.
+func (d *Dashboard) isMistypedHash(id string, answer json.RawMessage) bool {
+	var account api.Account
+	if new(chain.Hash).UnmarshalText([]byte(strings.ToLower(id))) != nil || json.Unmarshal(answer, &account) != nil {
+		return false
+	}
+	named := slices.ContainsFunc(slices.Concat(d.config.Accounts, d.config.Payees), func(a Account) bool { return a.Address == account.Address })
+	return !named && account.Balance == 0 && account.Next == 0
 }
 
 // routeOf returns the node's route for a look-up. The page can reach no other.

@@ -35,6 +35,10 @@ func (d *Dashboard) forward(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
+	if err := checkRunning(n); err != nil { // the proxy would give no reason
+		api.JSON("", "", func(*http.Request) (api.Probe, error) { return api.Probe{}, err }).Handler(w, r)
+		return
+	}
 	r = r.Clone(r.Context())
 	r.Header.Del("Origin") // LocalOnly has checked it, and to the node it is foreign
 	proxy := api.Proxy(func(context.Context) string { return strings.TrimPrefix(n.URL, "http://") })

@@ -23,7 +23,9 @@ func TestWalletServesOnlyItsOwnPageAndNetwork(t *testing.T) {
 		Control: new(killer), Public: true, Genesis: chain.Hash{7},
 		Accounts: []Account{{Name: "alice"}, {Name: "locked"}},
 		Keys:     map[string]sign.PrivateKey{"alice": sign.KeyFromSeed(seed)},
-		Nodes:    func(context.Context) ([]Node, error) { return []Node{{URL: node.URL}}, nil },
+		Nodes: func(context.Context) ([]Node, error) {
+			return []Node{{URL: node.URL, State: Running}, {Name: "node1", State: Down}}, nil
+		},
 	}
 	call := func(method, path, body string, changes ...func(*http.Request)) *httptest.ResponseRecorder {
 		r := httptest.NewRequest(method, "http://127.0.0.1:7800"+path, strings.NewReader(body))
@@ -51,7 +53,10 @@ func TestWalletServesOnlyItsOwnPageAndNetwork(t *testing.T) {
 		require.Equal(t, 400, call("POST", "/api/sign", body).Code, body)
 	}
 	require.Equal(t, "/chain?from=2", call("GET", "/api/node/0/chain?from=2", "").Body.String())
-	for _, path := range []string{"1/ledger", "x/ledger", "0/metrics"} {
+	down := call("GET", "/api/node/1/ledger", "")
+	require.Equal(t, 503, down.Code)
+	require.JSONEq(t, `{"error": "node1 is down"}`, down.Body.String())
+	for _, path := range []string{"2/ledger", "x/ledger", "0/metrics"} {
 		require.Equal(t, 404, call("GET", "/api/node/"+path, "").Code, path)
 	}
 	for _, foreign := range []func(*http.Request){

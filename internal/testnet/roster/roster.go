@@ -43,6 +43,8 @@ type Roster struct {
 	Voting uint64  `json:"voting"`
 	Alarm  string  `json:"alarm,omitempty"` // a sentence, if the quorum is lost or about to be
 
+	ComingEpoch uint64 `json:"coming_epoch,omitempty"` // from which the coming weights count, or 0 if it is unknown
+
 	Validators []Validator `json:"validators"` // the seats by weight, and then the others
 	Notes      []string    `json:"notes"`      // sentences on what the list lacks
 }
@@ -54,6 +56,9 @@ type Validator struct {
 	Remark      string    `json:"remark,omitempty"` // what the state leaves unsaid
 	LastSeen    time.Time `json:"last_seen,omitzero"`
 	MissedTurns *uint64   `json:"missed_turns,omitempty"`
+
+	ComingWeight *uint64 `json:"coming_weight,omitempty"` // if a change of its weight is decided
+	Bonded       uint64  `json:"bonded,omitempty"`        // tokens, which the next election turns into weight
 }
 
 // Read asks a node. It fails only if the node does not give its seats.
@@ -76,6 +81,7 @@ func Read(ctx context.Context, c *api.Client) (Roster, error) {
 	}
 	r.addSeats(seats, consensus.Participation, records)
 	r.addOthers(seats, records)
+	r.addComing(seats, records)
 	r.setSpare(consensus)
 	r.summarize()
 	r.limitWaiting()
@@ -163,6 +169,18 @@ func (r *Roster) addOthers(seats api.Seats, records map[string]record) {
 	slices.SortFunc(jailed, byStake)
 	slices.SortFunc(waiting, byStake)
 	r.Validators = slices.Concat(r.Validators, jailed, waiting)
+}
+
+// addComing adds the stake that does not count yet.
+func (r *Roster) addComing(seats api.Seats, records map[string]record) {
+	r.ComingEpoch = seats.UpcomingEpoch
+	upcoming := byKey(seats.Upcoming)
+	for i, v := range r.Validators {
+		r.Validators[i].Bonded = records[v.Key].Bonded.Tokens
+		if coming := upcoming[v.Key].Weight; len(upcoming) > 0 && coming != v.Weight {
+			r.Validators[i].ComingWeight = &coming
+		}
+	}
 }
 
 // limitWaiting shortens the end of the list.

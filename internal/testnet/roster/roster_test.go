@@ -132,6 +132,18 @@ func TestStates(t *testing.T) {
 	require.Empty(t, r.Notes)
 }
 
+func TestComingWeights(t *testing.T) {
+	upcoming := seatsOf(0, 1, 3)
+	upcoming[1].Weight = 12
+	r := fakeNode{seats: api.Seats{Current: api.Validators{Validators: seatsOf(0, 1, 2)}, Upcoming: upcoming, UpcomingEpoch: 5}}.read(t)
+	var coming []*uint64
+	for _, v := range r.Validators {
+		coming = append(coming, v.ComingWeight)
+	}
+	require.Equal(t, []*uint64{nil, new(uint64(12)), new(uint64(0)), new(uint64(10))}, coming)
+	require.EqualValues(t, 5, r.ComingEpoch)
+}
+
 func TestSpareWeightAndAlarm(t *testing.T) {
 	for _, c := range []struct {
 		last  []health.Presence

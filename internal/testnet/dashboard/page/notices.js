@@ -39,9 +39,16 @@ function splitUpgrade(node) {
   return [{ ...node, conditions: all.filter((c) => !upgrade.includes(c)) }, { ...node, conditions: upgrade }];
 }
 
+/** Names the nodes that were stopped on purpose, of which the others only report the effects. @param {NodeState[]} nodes */
+function stoppedNotices(nodes) {
+  const states = Map.groupBy(nodes.filter((n) => n.state !== "running"), (n) => n.state);
+  return [...states].map(([state, stopped]) => html("div", { class: `notice ${healthOf(stopped[0])[1]}` },
+    html("strong", {}, some(stopped.map((n) => n.name))), html("span", {}, ` ${stopped.length > 1 ? "are" : "is"} ${state}. `)));
+}
+
 /** Draws the causes and remedies that the nodes' health model reports. @param {State} state */
 export function drawNotices({ nodes }) {
   const ready = (/** @type {NodeState} */ n) => Number(healthOf(n)[1] === "good");
   const kinds = Map.groupBy(nodes.flatMap(splitUpgrade).filter(troubleOf).sort((a, b) => ready(a) - ready(b)), (n) => kindOf(n).join());
-  patch(byId("notices"), ...[...kinds.values()].map(notice));
+  patch(byId("notices"), ...stoppedNotices(nodes), ...[...kinds.values()].map(notice));
 }

@@ -7,7 +7,8 @@ import { card, code, facts, heading, link, note, pager, table } from "../lib/wid
 import { diagram, legend } from "../timeline/diagram.js";
 import { blockedRules, stepLog } from "../timeline/rules.js";
 import { finality, proposerLink } from "./blocks.js";
-import { eventTable, fieldsOf, outcome } from "./transaction.js";
+import { eventTable } from "./events.js";
+import { fieldsOf, outcome } from "./transaction.js";
 
 const perPage = 10;
 
@@ -62,7 +63,7 @@ export async function blockPage(visit) {
     Signers: block.signers && html("div", { class: "pairs" }, ...block.signers.map((name) => link("validators", name))),
     Transactions: grouped(block.transfers.length), Bytes: grouped(block.body_bytes),
   }));
-  const events = block.events && card(heading("Events of the block"), eventTable(block.events));
+  const events = block.events && card(heading("Events of the block"), eventTable(block.events, visit));
   return {
     content: [top, timelineCard(lanes, [block]), events, await transactionsCard(block, { ...visit, node }), stepsCard(lanes, visit)],
     live: !final || state.nodes.some((n) => !n.silent && n.status.height < height),

@@ -1,10 +1,11 @@
-/** @import { Page, Receipt, Transaction, TxStatus, Visit, World } from "../lib/types.js" */
+/** @import { Page, Transaction, TxStatus, Visit, World } from "../lib/types.js" */
 import { find, ifAbsent } from "../lib/api.js";
 import { html } from "../lib/dom.js";
 import { short } from "../lib/format.js";
-import { badge, card, code, facts, heading, link, table } from "../lib/widgets.js";
+import { badge, card, code, facts, heading, link } from "../lib/widgets.js";
 import { accountLink } from "./accounts.js";
 import { finality } from "./blocks.js";
+import { eventTable } from "./events.js";
 
 /** Says what became of a transaction. One in a block can still have failed. @param {Omit<TxStatus, "block">} status */
 export function outcome({ stage, receipt, retrying }) {
@@ -12,10 +13,6 @@ export function outcome({ stage, receipt, retrying }) {
   if (retrying) return badge("refused for now", "warn");
   return badge(stage, stage === "included" ? "good" : stage === "refused" ? "bad" : "quiet");
 }
-
-/** @param {Receipt["events"]} events */
-export const eventTable = (events) => events &&
-  table(events.map((e) => ({ Event: e.kind, Values: html("div", { class: "pairs" }, ...(e.values ?? []).map(code)) })));
 
 /** Returns what the ledger says of a transaction, with links for its addresses. @param {Transaction} tx @param {World} world */
 export function fieldsOf(tx, world) {
@@ -34,7 +31,7 @@ export async function transactionPage(visit) {
     Block: block && html("span", {}, link("block", block.height, block.height, { node }), " ", finality(final)),
     History: status.searched_from && `It may be in a block below ${status.searched_from}, which this node cannot search.`,
   });
-  const events = eventTable(receipt?.events);
+  const events = eventTable(receipt?.events, visit);
   return {
     content: [card(heading(`Transaction ${short(hash)}`), summary), fields && card(heading("Content"), facts(fields)), events && card(heading("Events"), events)],
     live: !final,

@@ -33,13 +33,16 @@ export async function validatorsPage(visit) {
     const node = state.nodes.find((n) => n.consensus.self === v.name), seated = Boolean(v.weight), part = parts[i];
     return {
       Validator: link("validators", v.key, v.name), State: badge(v.state, tones[v.state]),
-      Weight: seated && figure(grouped(v.weight)), "Share of weight": seated && share(Number(v.weight), Number(roster.weight)),
+      "Bonded tokens": v.bonded !== undefined && figure(grouped(v.bonded)), Weight: seated && figure(grouped(v.weight)),
+      "Coming weight": v.coming_weight !== undefined && html("span", {}, figure(grouped(v.coming_weight)), roster.coming_epoch !== undefined && ` from epoch ${roster.coming_epoch}`),
+      "Share of weight": seated && share(Number(v.weight), Number(roster.weight)),
       "Share of blocks": part !== undefined && share(part, 1), Made: seated && figure(counts[i]?.join(" of ") ?? "unknown"),
       "Last seen": (id || v.state !== "active") && utc(v.last_seen), "Missed blocks": v.missed_turns !== undefined && grouped(v.missed_turns),
       Node: node && badge(...healthOf(node)), Account: accountLink(v.address, visit), Remark: v.remark,
     };
   });
-  const notes = [...roster.notes, `States are as ${source} sees them. ${shares.source}`].map((text) => note(text));
+  const election = validators.some((v) => v.bonded) ? ["Bonded tokens give the coming weight at the next election, which ends each of the chain's periods."] : [];
+  const notes = [...roster.notes, ...election, `States are as ${source} sees them. ${shares.source}`].map((text) => note(text));
   if (!id) {
     const list = html("div", { class: "validators scroll" }, table(rows));
     return { content: [card(heading(roster.summary.replace(/\.$/, "")), spareWeight(roster), list, ...notes)], live: true };

@@ -14,7 +14,7 @@ export const duration = (micros) => (micros < 1e6 ? `${rounded(micros / 1e3)} ms
 export const instant = (micros) => `${(micros / 1000).toFixed(1)} ms`;
 
 /** Lists the first few names, and counts the rest. @param {string[]} names */
-export const some = (names) => (names.length > 5 ? `${names.slice(0, 4).join(", ")} and ${names.length - 4} more` : names.join(", "));
+export const some = (names, limit = 5) => (names.length > limit ? `${names.slice(0, limit - 1).join(", ")} and ${names.length - limit + 1} more` : names.join(", "));
 
 /** @param {string} [time] in RFC 3339 */
 export const utc = (time) => time && `${new Date(time).toISOString().slice(0, 19).replace("T", " ")} UTC`;

@@ -3,8 +3,22 @@
 /**
  * @typedef {{name: string, help: string, kind: string, default?: string, example?: string, optional?: boolean}} Field
  * @typedef {{name: string, address: string}} NamedAccount
- * @typedef {{network: string, controls: boolean, accounts: ?NamedAccount[], payees: ?NamedAccount[], actions: ?{name: string, fields: ?Field[]}[]}} Network
+ * @typedef {{network: string, genesis?: string, controls: boolean, accounts: ?NamedAccount[], payees: ?NamedAccount[], actions: ?{name: string, fields: ?Field[]}[]}} Network
  * @typedef {{name: string, tables: string[], addresses: Record<string, string[]>} & Partial<import("../synod.js").Schema>} Ledger
+ */
+
+/**
+ * @typedef {object} Order What the form asks for. The page stores it while it is pending.
+ * @property {string} id
+ * @property {number} through
+ * @property {string} node
+ * @property {NamedAccount} from
+ * @property {string} action
+ * @property {import("../synod.js").Args} args
+ * @property {string} [fee]
+ * @property {boolean} flags The arguments are the text of flags, which the server reads.
+ * @property {boolean} hasFee A flag named fee is the transaction's fee, as on every kvledger chain.
+ * @property {string} summary
  */
 
 /**
@@ -53,9 +67,10 @@
  * @typedef {{hash: string, stage: string, block?: {height: number, hash: string}, reason?: string, receipt?: Receipt,
  *   final?: boolean, retrying?: boolean, searched_from?: number}} TxStatus
  * @typedef {{name: string, key: string, address: string, weight: number | string, remark?: string, last_seen?: string, missed_turns?: number,
+ *   coming_weight?: number | string, bonded?: number | string,
  *   state: "active" | "absent" | "unknown" | "leaving" | "joining" | "jailed" | "waiting"}} Validator
  * @typedef {{epoch: number, summary: string, weight: number | string, spare?: number | string, voting: number | string, alarm?: string,
- *   validators: ?Validator[], notes: string[]}} Roster
+ *   coming_epoch?: number, validators: ?Validator[], notes: string[]}} Roster
  */
 
 /**

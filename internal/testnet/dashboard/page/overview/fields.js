@@ -4,7 +4,8 @@
 /** @import { Field, Types } from "../synod.js" */
 import { messageOf } from "../lib/api.js";
 import { html } from "../lib/dom.js";
-import { encodeValue, parseJSON } from "../synod.js";
+import { some } from "../lib/format.js";
+import { encodeValue, parseJSON, toHexAddress } from "../synod.js";
 
 /** Returns a value that shows a type's shape. @param {Types} types @param {string} name @returns {unknown} */
 function example(types, name) {
@@ -35,21 +36,38 @@ function hint(types, name) {
   }
 }
 
+/** Returns the text of an integer. @param {string} text @param {string} label */
+export function checkedDigits(text, label, signed = false) {
+  if ((signed ? /^-?\d+$/ : /^\d+$/).test(text)) return text;
+  throw new Error(`${label}: digits only, such as 1000${signed ? " or -5" : ""}`);
+}
+
+/** Returns the address that a text gives or names. @param {string} text @param {string} label @param {NamedAccount[]} accounts */
+function checkedAddress(text, label, accounts) {
+  const known = accounts.find(({ name }) => name === text);
+  if (known) return known.address;
+  if (/^(synod1|[0-9a-f]{64}$)/i.test(text)) return toHexAddress(text, label);
+  throw new Error(`${label}: ${text ? `"${text}" is no known account` : "it is empty"}; give ${some(accounts.map(({ name }) => name), 12)}, ` +
+    "or an address that begins with synod1 or has 64 hexadecimal digits");
+}
+
 /**
- * Turns an input's text into a value for the module, which checks it.
- * @param {Types} types @param {string} name @param {string} text @param {NamedAccount[]} accounts @returns {unknown}
+ * Turns an input's text, without its outer spaces, into a value for the module. Errors begin with label.
+ * @param {Types} types @param {string} name @param {string} text @param {string} label @param {NamedAccount[]} accounts @returns {unknown}
  */
-function parse(types, name, text, accounts) {
+function parse(types, name, text, label, accounts) {
   const { kind, elem = "" } = types[name];
-  const trimmed = text.trim();
   switch (kind) {
-    case "string": return text;
-    case "optional": return text === "" ? null : parse(types, elem, text, accounts);
-    case "address": return accounts.find((account) => account.name === trimmed)?.address ?? trimmed;
-    case "uint": case "int": case "bigint": case "bytes": case "cbor": return trimmed;
-    case "time": return /^\d{4}-/.test(trimmed) ? Math.floor(Date.parse(trimmed) / 1000) : trimmed || null;
-    case "float": return JSON.parse(text);
-    default: return parseJSON(text);
+    case "string": case "bytes": case "cbor": return text;
+    case "optional": return text === "" ? null : parse(types, elem, text, label, accounts);
+    case "address": return checkedAddress(text, label, accounts);
+    case "uint": case "int": case "bigint": return checkedDigits(text, label, kind !== "uint");
+    case "time": return /^\d{4}-/.test(text) ? Math.floor(Date.parse(text) / 1000) : text || null;
+  }
+  try {
+    return kind === "float" ? JSON.parse(text) : parseJSON(text);
+  } catch (error) {
+    throw new Error(`${label}: want ${kind === "float" ? "a number, such as 1.5" : `JSON: ${messageOf(error)}`}`);
   }
 }
 
@@ -57,7 +75,7 @@ function parse(types, name, text, accounts) {
 function initialText(types, { type, default: preset }, accounts) {
   if (preset) {
     try {
-      encodeValue(types, type, parse(types, type, preset, accounts));
+      encodeValue(types, type, parse(types, type, preset, "", accounts));
       return preset;
     } catch {
       return ""; // The default is in a Go type's own text form, which the schema does not describe.
@@ -78,11 +96,9 @@ export function schemaInput(types, field, accounts) {
     : html("input", { ...attributes, list: kind === "address" && "accounts", inputmode: kind === "uint" && "numeric", autocomplete: "off" }));
   input.value = initialText(types, field, accounts);
   const read = () => {
-    try {
-      return parse(types, field.type, input.value, accounts);
-    } catch (error) {
-      throw new Error(`${label}: ${messageOf(error)}`);
-    }
+    const value = parse(types, field.type, input.value.trim(), label, accounts);
+    encodeValue(types, field.type, value, label); // Storing the order could turn a wrong value into a valid one.
+    return value;
   };
-  return { name: field.name, read, element: html("label", {}, html("span", {}, `${label} `, html("small", {}, hint(types, field.type))), input) };
+  return { name: field.name, read, input, element: html("label", {}, html("span", {}, `${label} `, html("small", {}, hint(types, field.type))), input) };
 }

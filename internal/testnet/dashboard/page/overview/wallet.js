@@ -1,12 +1,16 @@
 // The form that sends a transaction.
 
 /** @import { Field, NamedAccount, World } from "../lib/types.js" */
+import { addressBook } from "../explorer/accounts.js";
 import { byId, fieldById, html, patch } from "../lib/dom.js";
-import { schemaInput } from "./fields.js";
-import { sendWithFlags, sendWithModule, showError } from "./send.js";
+import { checkedDigits, schemaInput } from "./fields.js";
+import { Guard } from "./guard.js";
 
 /** The description of the ledger that the form was built from. */
 let builtFrom = "";
+
+/** It outlasts the form, which an upgrade builds again. @type {Guard | undefined} */
+let guard;
 
 /** Like schemaInput, for text that the server reads. @param {Field} field @param {NamedAccount[]} accounts */
 function flagInput({ name, help, kind, default: preset, example, optional }, accounts) {
@@ -14,7 +18,12 @@ function flagInput({ name, help, kind, default: preset, example, optional }, acc
     "data-field": name, title: help, placeholder: preset, required: !preset && !optional && "", list: kind === "address" && "accounts",
     inputmode: kind === "number" && "numeric", value: example ?? (kind === "address" && !preset && accounts[1]?.name),
   }));
-  return { name, read: () => input.value || undefined, element: html("label", {}, `${name} `, input) };
+  const read = () => {
+    const text = input.value.trim();
+    if (text === "") return undefined;
+    return kind === "number" ? checkedDigits(text, name) : text;
+  };
+  return { name, read, input, element: html("label", {}, `${name} `, input) };
 }
 
 /** @param {World} world @param {string} action @param {NamedAccount[]} accounts */
@@ -25,31 +34,31 @@ export function inputsOf({ ledger, network }, action, accounts) {
   const flags = network.actions?.find(({ name }) => name === action)?.fields;
   // Only the server can read a Go type's own text form.
   if (!fields || (flags && fields.some((field) => field.own_text))) {
-    return { inputs: (flags ?? []).map((flag) => flagInput(flag, accounts)), send: sendWithFlags };
+    return { inputs: (flags ?? []).map((flag) => flagInput(flag, accounts)), flags: true };
   }
   const fee = flagInput({ name: "fee", help: "higher fees go first", kind: "number", default: String(ledger.default_fee) }, accounts);
-  return { inputs: fields.map((field) => schemaInput(types, field, accounts)), fee, send: sendWithModule };
+  return { inputs: fields.map((field) => schemaInput(types, field, accounts)), fee, flags: false };
 }
-
-/** Returns all names that stand for an address. An account comes before a node of the same name. @param {World} world */
-const addressBook = ({ network }) => [...network.accounts ?? [], ...network.payees ?? []];
 
 /** Shows the inputs of the chosen action. @param {World} world @param {NamedAccount[]} accounts */
 function showAction(world, accounts) {
   const action = fieldById("action").value;
-  const { inputs, fee, send } = inputsOf(world, action, addressBook(world));
+  const { inputs, fee, flags } = inputsOf(world, action, addressBook(world.network));
   byId("arguments").replaceChildren(...inputs.map(({ element }) => element), fee?.element ?? "");
   patch(byId("action-help"), world.ledger.actions?.find(({ name }) => name === action)?.help);
-  byId("send").onsubmit = async (event) => {
-    event.preventDefault();
+  const readOrder = () => {
     const through = Number(fieldById("through").value);
     const from = accounts.find(({ name }) => name === fieldById("from").value) ?? accounts[0];
-    try {
-      const args = Object.fromEntries(inputs.map(({ name, read }) => [name, read()]));
-      await send({ through, node: world.state.nodes[through].name, from, action, args, fee: fee?.read() });
-    } catch (error) {
-      showError(error);
-    }
+    const args = Object.fromEntries(inputs.map(({ name, read }) => [name, read()]));
+    const typed = inputs.filter(({ input }) => input.value.trim()).map(({ input }) => `, ${input.dataset.field} ${input.value.trim()}`);
+    return {
+      id: crypto.randomUUID(), through, node: world.state.nodes[through].name, from, action, args, fee: fee?.read(),
+      flags, hasFee: Boolean(world.ledger.actions), summary: `${action}: from ${from.name}${typed.join("")}`,
+    };
+  };
+  byId("send").onsubmit = (event) => {
+    event.preventDefault();
+    guard?.submit(readOrder);
   };
 }
 
@@ -60,10 +69,11 @@ export function drawWallet(world) {
   const description = JSON.stringify(world.ledger);
   if (!accounts || !actions || description === builtFrom) return;
   builtFrom = description;
-  for (const [id, list] of Object.entries({ action: actions, from: accounts, accounts: addressBook(world) })) {
+  for (const [id, list] of Object.entries({ action: actions, from: accounts, accounts: addressBook(world.network) })) {
     patch(byId(id), ...list.map(({ name }) => html("option", { value: name }, name)));
   }
   patch(byId("through"), ...world.state.nodes.map(({ name }, i) => html("option", { value: i }, name)));
+  guard ??= new Guard(world);
   showAction(world, accounts);
   byId("action").onchange = () => showAction(world, accounts);
   byId("wallet").hidden = false;
