@@ -56,6 +56,16 @@ func TestLateNodeNeedsAPinUnlessTheNetworkMayNeedIt(t *testing.T) {
 	})
 }
 
+func TestLateSentryIsLeftToReplayOnlyIfItCan(t *testing.T) {
+	runRig(t, func(r *rig) {
+		_, err := joinErased(r.ctx, r.config(late, sentry))
+		r.ErrorIs(err, ErrNotJoined)
+		halts := func(c *settings) { c.extensions.Halt = func(any) error { return ledger.ErrHalt } }
+		_, err = joinErased(r.ctx, r.config(late, sentry, halts))
+		r.ErrorIs(err, ErrPinnedJoin)
+	})
+}
+
 // The validators of that pin may have withdrawn since, and could sign a snapshot.
 func TestPinOfAnEarlierStartPermitsNoSnapshot(t *testing.T) {
 	runRig(t, func(r *rig) {
