@@ -130,17 +130,17 @@ func TestEachPortHasItsSubscribers(t *testing.T) {
 	})
 }
 
-// onAllInterfaces is a listener on loopback that reports the address of one in a container.
-type onAllInterfaces struct{ net.Listener }
+// containerListener is a listener on loopback that reports the address of one in a container.
+type containerListener struct{ net.Listener }
 
-func (onAllInterfaces) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4zero, Port: 7700} }
+func (containerListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4zero, Port: 7700} }
 
 func TestHostIsCheckedInAContainer(t *testing.T) {
 	cfg := configOf(newHome(t, 1, time.Hour), 0)
 	within(t, func(ctx context.Context, s *registry.Scope) {
 		r, err := Listen(ctx, s, cfg)
 		require.NoError(t, err)
-		r.ports[0].Listener.Listener = onAllInterfaces{r.ports[0].Listener.Listener}
+		r.ports[0].Listener.Listener = containerListener{r.ports[0].Listener.Listener}
 		require.NoError(t, r.Start(ctx, nil))
 		require.Equal(t, http.StatusForbidden, askAs(t, "page.example:7700", r.URL(), "/peers").StatusCode)
 		require.Equal(t, http.StatusOK, askAs(t, "synod-http.chain.svc:7700", r.URL(), "/peers").StatusCode)
