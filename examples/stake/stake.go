@@ -1,8 +1,6 @@
 package stake
 
 import (
-	"time"
-
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/node/kvledger"
@@ -47,7 +45,7 @@ type (
 
 const testFunds = 1e12 // of each account, if the genesis has no file
 
-// App returns version 0 of the chain, with its usual terms. [AppV1] is the next.
+// App returns version 0 of the chain, with its usual terms. A new chain should begin with [AppV2].
 func App() kvledger.App[Op] {
 	return New(staking.Params{
 		Unit: 1e6, Seats: 100, Period: 60, Reward: 1e5, Slash: 500, Unbonding: 21 * 86400,
@@ -75,7 +73,7 @@ func Extend[T any](terms staking.Params, execute func(*kvledger.Context, T) erro
 		Balance:    bank.Balance[sign.PublicKey],
 		DefaultFee: 11, // one KiB and the whole budget
 
-		TrustPeriod:    time.Duration(terms.Unbonding) * time.Second / 3 * 2,
+		TrustPeriod:    terms.TrustPeriod(),
 		ReviewGenesis:  terms.ReviewGenesis,
 		ChargeBySender: true, // only its own transactions take tokens from an account
 	}

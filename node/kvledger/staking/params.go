@@ -2,6 +2,7 @@ package staking
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/bank"
@@ -38,6 +39,10 @@ type Params struct {
 	// no file. It should dwarf the test funds, so that no test account can halt or take over the chain.
 	TestStake uint64
 }
+
+// TrustPeriod returns a value for App.TrustPeriod: two thirds of Unbonding. The last third leaves time to
+// punish a validator that has misled a node.
+func (p Params) TrustPeriod() time.Duration { return time.Duration(p.Unbonding) * time.Second / 3 * 2 }
 
 // check refuses App.Rules 0, under which package bank moves no tokens, and terms outside their limits.
 // Params has no constructor, so each method that can fail makes this call
