@@ -16,7 +16,7 @@ type payment struct {
 // app has no action that changes the validators, so the sequencers are always those of the genesis.
 func app() kvledger.App[payment] {
 	return kvledger.App[payment]{
-		Name: "rollup", Rules: 1, Tables: bank.Tables(), Init: fund, Balance: bank.Balance[sign.PublicKey], DefaultFee: 1,
+		Name: "rollup", Tables: bank.Tables(), Init: fund, Balance: bank.Balance[sign.PublicKey], DefaultFee: 1,
 		Charge:  func(c *kvledger.Context) error { return bank.Charge(c, 0) },
 		Execute: func(c *kvledger.Context, x payment) error { return bank.Send(c, c.Sender, x.To, x.Amount) },
 	}
