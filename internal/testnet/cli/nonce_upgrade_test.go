@@ -55,6 +55,8 @@ func TestRepeatAfterAnUpgradeTakesNoFreeNonceAsProof(t *testing.T) {
 	u.hasPaid(1)
 	u.ok(payBob + "PORT")
 	u.hasPaid(1)
+	u.ok(payBob + "PORT")
+	u.hasPaid(2)
 }
 
 func TestRepeatFindsAPaymentOfALaterVersion(t *testing.T) {

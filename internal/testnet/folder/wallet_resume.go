@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -26,26 +27,31 @@ var errNotPaid = errors.New("no earlier command has made this payment")
 // resume goes on with the transaction of an equal command that has failed, or returns errNotPaid.
 func (p *payer) resume(ctx context.Context) (signed, error) {
 	for {
-		t, found := p.findEarlier()
-		if !found {
+		forms := p.findEarlier()
+		if len(forms) == 0 {
 			return signed{}, errNotPaid
 		}
-		p.claim(t)
+		for _, t := range forms {
+			p.claim(t)
+			if p.again {
+				p.history.settle(t.Hash) // if that is not saved, neither is the new payment
+			}
+		}
 		if p.again {
-			p.history.settle(t.Hash) // if that is not saved, neither is the new payment
 			return signed{}, errNotPaid
 		}
-		t, err := p.finish(ctx, t)
+		t, err := p.finish(ctx, p.choose(ctx, forms))
 		if !errors.Is(err, errNotPaid) {
 			return t, err
 		}
 		p.history.forget(t.Hash)
+		p.forms = nil
 	}
 }
 
-// findEarlier returns the oldest transaction that this call may be repeating. It prefers one that the draft
-// gives exactly. An earlier command may also have offered another fee, or signed for another version.
-func (p *payer) findEarlier() (signed, bool) {
+// findEarlier returns the transactions of the oldest payment that this call may be repeating, which share a nonce.
+// An earlier command may have offered another fee, or signed for another version. It prefers the draft's own terms.
+func (p *payer) findEarlier() (forms []signed) {
 	drafts := append([]Draft{p.draft}, p.wallet.inEachVersion(p.draft)...)
 	for _, otherFee := range []bool{false, true} {
 		for _, d := range drafts {
@@ -57,13 +63,25 @@ func (p *payer) findEarlier() (signed, bool) {
 					d.request.Args = maps.Clone(d.request.Args)
 					d.request.Args[feeField] = s.Fee
 				}
-				if raw, equal := d.signLike(s); equal && !p.history.isClaimed(s.Hash) {
-					return signed{sentTransfer: s, raw: raw, resumed: true}, true
+				excluded := slices.ContainsFunc(forms, func(t signed) bool { return t.Hash == s.Hash || t.Nonce != s.Nonce })
+				if raw, equal := d.signLike(s); equal && !excluded && !p.history.isClaimed(s.Hash) {
+					forms = append(forms, signed{sentTransfer: s, raw: raw, resumed: true})
 				}
 			}
 		}
 	}
-	return signed{}, false
+	return forms
+}
+
+// choose returns the form of a payment that the node has, or else the first. The others end with it.
+func (p *payer) choose(ctx context.Context, forms []signed) signed {
+	p.forms = forms
+	for _, t := range forms[1:] {
+		if known, _ := p.node.Tx(ctx, t.Hash); hasArrived(known) { // finish reports a node that fails
+			return t
+		}
+	}
+	return forms[0]
 }
 
 // finish returns the transaction that the node has for an earlier one, or errNotPaid if that can no longer run.
@@ -103,7 +121,6 @@ func (p *payer) finish(ctx context.Context, t signed) (signed, error) {
 // resend offers this call's terms with the nonce of t, so that at most one of the two runs.
 func (p *payer) resend(ctx context.Context, t signed) (signed, error) {
 	if _, equal := p.draft.signLike(t.sentTransfer); !equal {
-		p.replaced = &t
 		corrected, err := p.sign(t.Nonce, p.salt)
 		if err != nil {
 			return t, err

@@ -69,7 +69,7 @@ type payer struct {
 
 	claims   []io.Closer // keep equal commands away from the entries that this one works on
 	unlocked bool        // an entry could not be claimed
-	replaced *signed     // the open transaction whose nonce this call has signed again, on other terms
+	forms    []signed    // the earlier transactions of the payment that this call goes on with
 }
 
 // handOver returns once the node has the payment's transaction. With an error, it returns the one that may have left.
@@ -111,8 +111,10 @@ func (p *payer) settle(ctx context.Context, t signed, succeeded bool) error {
 	if err == nil {
 		defer lock.Close()
 		p.history = p.wallet.history(p.draft.From, p.era)
-		if p.replaced != nil && succeeded { // after a failure, that one may have taken the nonce
-			p.history.remove(p.replaced.Hash)
+		for _, other := range p.forms {
+			if other.Hash != t.Hash && succeeded { // after a failure, it may have taken the nonce
+				p.history.remove(other.Hash)
+			}
 		}
 		if p.history.settle(t.Hash) {
 			return nil
