@@ -1,6 +1,9 @@
 package mempool
 
 import (
+	"context"
+	"fmt"
+
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
 )
@@ -53,4 +56,38 @@ func (j *journal[X]) freeSpare(tx *stm.Tx, l *local[X]) {
 	if l.spare && j.last.Get(tx).spare == l {
 		j.last.Set(tx, lastEntry[X]{tip: j.last.Get(tx).tip})
 	}
+}
+
+var errIdleSpare = fmt.Errorf("%w: journal: a transaction that waits for an earlier nonce cannot keep the spare place", ErrFull)
+
+// endIdleSpare ends the entry in the spare place if a move has left nothing pending at its tip, as when its
+// predecessor is rejected. No block comes then, so it would keep the journal closed for good.
+func (t *syncer[S, X]) endIdleSpare(ctx context.Context) error {
+	var idle *local[X]
+	f, err := stm.Atomically(ctx, func(tx *stm.Tx) (f fate[X], _ error) {
+		idle = nil
+		last := t.p.journal.last.Get(tx)
+		if last.spare == nil || last.tip != t.known.Tip() || t.p.content.Get(tx).size.count > 0 {
+			return f, nil
+		}
+		idle = last.spare
+		if r := t.p.index.find(tx, idle.item.id); r.stage == Queued {
+			f = t.refuseQueued(tx, r.item, last.tip, errIdleSpare)
+		}
+		return f, nil
+	})
+	if err != nil || idle == nil {
+		return err
+	}
+	if f.news {
+		t.remember(f)
+		t.tell(ctx, f, t.known.Tip())
+	}
+	err = t.learn(ctx) // it may have been replaced in the queue during the move
+	k := t.kept.aside[idle.item.id]
+	if err != nil || k == nil {
+		return err
+	}
+	t.kept.remove(idle.item.id)
+	return t.endEntries(ctx, []*kept[X]{k})
 }

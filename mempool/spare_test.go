@@ -60,3 +60,30 @@ func TestRejectionsNeitherCloseNorGrowAFullJournal(t *testing.T) {
 		})
 	})
 }
+
+// No block comes for a transaction whose predecessor is rejected, whether it is then queued or refused.
+func TestSparePlaceEndsWithItsRejectedPredecessor(t *testing.T) {
+	for _, queues := range []bool{true, false} {
+		withQueue(t, 1, Limits{LocalMax: 1}, func(ctx context.Context, r *queueRig) {
+			if !queues {
+				r.cfg.Ledger = bank{}
+			}
+			r.run(ctx, func() {
+				r.submit(ctx, nil, op{Account: "b"})
+				r.forge(ctx, op{Account: "b"})
+				r.offer(ctx, "peer", nil, nth(0))
+				r.submit(ctx, nil, nth(1))
+				r.reject(ctx, errUnfit, nth(0))
+				require.Empty(t, r.pending(ctx))
+				r.submit(ctx, nil, op{Account: "c"})
+				require.Equal(t, 2, query(ctx, r.pool.Stats).Local)
+				r.expect(ctx, nth(1), Refused, ErrRefused)
+
+				r.offer(ctx, "peer", nil, nth(0))
+				r.reject(ctx, errUnfit, nth(0))
+				r.expect(ctx, op{Account: "c"}, Pending, nil)
+				require.True(t, r.journaled(ctx, op{Account: "c"}))
+			})
+		})
+	}
+}
