@@ -142,12 +142,19 @@ func (b *Builder) build(entries []mempool.Entry[any], body []byte) (d Draft) {
 	return d
 }
 
-// Refused returns the transactions that the ledger refuses even alone in a block.
-func (b *Builder) Refused(entries []mempool.Entry[any]) []mempool.Rejection {
-	return b.screen(entries, func(trial []mempool.Entry[any]) error {
+// Refused returns the transactions that the ledger refuses even alone in a block. It screens them one by
+// one, since together they may exceed a block or be invalid in their order, and Body must get neither.
+func (b *Builder) Refused(entries []mempool.Entry[any]) (rejected []mempool.Rejection) {
+	try := func(trial []mempool.Entry[any]) error {
 		_, err := b.Try(trial...)
 		return err
-	})
+	}
+	for i, e := range entries {
+		if _, err := b.check(b.On.State, e.X); err == nil {
+			rejected = append(rejected, b.screen(entries[i:i+1], try)...)
+		}
+	}
+	return rejected
 }
 
 // screen returns the rejections of mempool.Screen, and notes a local failure.
