@@ -32,7 +32,7 @@ test("a payment, a failure and a refusal", async () => {
   await assert.rejects(client.send(key, "send", { To, Amount: 5 }, { fee: 0 }), { code: "refused" });
   assert.equal(await client.query("bank.balances", To), 5n);
   assert.equal(typeof await client.query("bank.supply", {}), "bigint");
-  assert.equal((await client.query("@version")).version, 0);
+  assert.equal((await client.query("@version")).version, 2);
   await assert.rejects(connect(url, { genesis: To }), { code: "invalid" });
 });
 
