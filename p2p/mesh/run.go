@@ -53,7 +53,7 @@ func Run(ctx context.Context, c Config) error {
 // runner is one call of Run.
 type runner struct {
 	Config
-	dialled *stm.Var[[]p2p.PeerID]    // the peer that was last reached at each address of Dial
+	dialled *stm.Var[[]p2p.PeerID]    // the peer that each address of Dial names, or that was last reached there
 	parked  guards.Parked[p2p.PeerID] // nil if the network never keeps the connection of a dropped peer
 
 	// silent has a key while its peer has opened no session since our latest attempt began.
@@ -64,7 +64,7 @@ func newRunner(c Config) *runner {
 	c.UnsupportedPause = cmp.Or(c.UnsupportedPause, unsupportedPauseDefault)
 	return &runner{
 		Config:  c,
-		dialled: stm.NewVar(make([]p2p.PeerID, len(c.Dial))).Label("mesh.dialled"),
+		dialled: stm.NewVar(peersOf(c.Dial)).Label("mesh.dialled"), // a peer may connect before our dial succeeds
 		parked:  guards.Of(c.Network).Parked(),
 		silent:  tmap.New[string, struct{}]().Label("mesh.silent"),
 	}

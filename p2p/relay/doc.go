@@ -9,7 +9,8 @@
 // A block that is K deep is final, so a node that took the first chain to arrive could end on a minority's
 // fork for good. The relay therefore fetches a chain at most K blocks past its fork with the chain of a
 // trusted peer, which under mesh.Run is a dialled one, until it has beaten that chain. HoldsBack is true
-// meanwhile. A node that is over K blocks behind first waits 10 s for further peers.
+// meanwhile. A node that is over K blocks behind first waits 10 s for further peers. For trusted peers, that
+// time begins with the first of them that is so far ahead, whatever public peers have announced.
 //
 // Headers are read up to K+64 blocks beyond our tip. While a trusted peer's chain is no better than ours,
 // they are read up to chainsel.Config.VolatileMax. If two chains both go further, the one that is better by

@@ -237,6 +237,36 @@ func TestOnlyANodeThatIsOverKBehindWaitsForLatecomers(t *testing.T) {
 	})
 }
 
+// boasting announces a tip that is far above its chain.
+type boasting struct{ chainsync.Follower }
+
+func (b boasting) Next(tx *stm.Tx) (chain.Step, error) {
+	step, err := b.Follower.Next(tx)
+	step.Tip.BlockNo += 1 << 40
+	return step, err
+}
+
+func TestPublicPeerCannotUseUpTheWaitForDialledLatecomers(t *testing.T) {
+	for _, lead := range []time.Duration{9 * time.Second, time.Minute} {
+		withFirstSync(t, func(f *firstSync) {
+			short, best := f.chain("best", 1, 1), f.chain("best", 200, 1)
+			boast := func(ctx context.Context, conn p2p.Conn) error {
+				follower := must(short.NewFollower(ctx))
+				defer follower.Close(ctx)
+				return chainsync.Serve(ctx, conn, boasting{follower})
+			}
+			f.join("liar", mesh.Config{Dial: []string{"ours"}, Sessions: []mesh.Session{{Protocol: chainsync.Protocol(), Serve: boast}}})
+			f.start("best", "stray")
+			f.pass(lead)
+			f.serve("stray", f.chain("stray", 50, 1), pace{})
+			f.pass(5 * time.Second)
+			f.serve("best", best, pace{})
+			f.pass(2 * time.Minute)
+			assert.Equal(t, f.tip(best).String(), f.tip(f.ours).String(), lead)
+		})
+	}
+}
+
 func TestLaggingDialledPeerIsWaitedForAMinute(t *testing.T) {
 	for name, c := range map[string]struct {
 		body string

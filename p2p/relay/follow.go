@@ -52,7 +52,7 @@ func (b *blocks) followHeaders(ctx context.Context, c p2p.Conn) error {
 func (b *blocks) watchTrust(ctx context.Context, c p2p.Conn) error {
 	for first := true; ; first = false {
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
-			tx.Check(first || b.stage.Get(tx) != current)
+			tx.Check(first || b.isCatchingUp(tx))
 			tx.Check(b.candidateOf(tx, c.Peer) != nil)
 			return nil
 		})

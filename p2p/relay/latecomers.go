@@ -24,17 +24,25 @@ const (
 	fetching              // latecomerWait has passed
 )
 
+// catchUp follows the trusted peers, or the public ones. Each kind has its own wait. Otherwise a public peer
+// could use up the wait for trusted ones, and prevent every later one, only by announcing a high tip.
+type catchUp struct {
+	blocks  *blocks
+	trusted bool
+	stage   *stm.Var[stage]
+}
+
 // awaitsLatecomers reports whether none of a candidate may be fetched yet.
 func (b *blocks) awaitsLatecomers(tx *stm.Tx, c *chainsync.Candidate) bool {
-	return b.isFarAhead(tx, c) && b.stage.Get(tx) != fetching
+	return slices.ContainsFunc(b.catchUps, func(u catchUp) bool { return u.covers(tx, c) && u.stage.Get(tx) != fetching })
+}
+
+func (b *blocks) isCatchingUp(tx *stm.Tx) bool {
+	return slices.ContainsFunc(b.catchUps, func(u catchUp) bool { return u.stage.Get(tx) != current })
 }
 
 func (b *blocks) isFarAhead(tx *stm.Tx, c *chainsync.Candidate) bool {
 	return announcedHeight(tx, c) > b.selection(tx).Tip().BlockNo+chain.BlockNo(b.chain.K())
-}
-
-func (b *blocks) isFarBehind(tx *stm.Tx) bool {
-	return slices.ContainsFunc(b.candidates.All(tx), func(c *chainsync.Candidate) bool { return b.isFarAhead(tx, c) })
 }
 
 // announcedHeight returns the height of a peer's chain. Only its word supports what exceeds the candidate.
@@ -42,12 +50,21 @@ func announcedHeight(tx *stm.Tx, c *chainsync.Candidate) chain.BlockNo {
 	return max(c.Progress(tx).Tip.BlockNo, c.Fragment(tx).Tip().BlockNo)
 }
 
-// awaitLatecomers times the wait at the start of each catch-up.
-func (b *blocks) awaitLatecomers(ctx context.Context) error {
+// covers reports whether a candidate is far ahead, and its peer is of this kind.
+func (u catchUp) covers(tx *stm.Tx, c *chainsync.Candidate) bool {
+	return u.blocks.isFarAhead(tx, c) && u.blocks.isEssential(tx, c.Peer()) == u.trusted
+}
+
+func (u catchUp) isFarBehind(tx *stm.Tx) bool {
+	return slices.ContainsFunc(u.blocks.candidates.All(tx), func(c *chainsync.Candidate) bool { return u.covers(tx, c) })
+}
+
+// run times the wait at the start of each catch-up.
+func (u catchUp) run(ctx context.Context) error {
 	for {
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
-			tx.Check(b.isFarBehind(tx))
-			b.stage.Set(tx, waiting)
+			tx.Check(u.isFarBehind(tx))
+			u.stage.Set(tx, waiting)
 			return nil
 		})
 		if err != nil {
@@ -56,25 +73,25 @@ func (b *blocks) awaitLatecomers(ctx context.Context) error {
 		if err := env.Sleep(ctx, latecomerWait); err != nil {
 			return err
 		}
-		if err := b.catchUp(ctx); err != nil {
+		if err := u.fetch(ctx); err != nil {
 			return err
 		}
 	}
 }
 
-// catchUp lets all chains be fetched until none is far ahead. Our tip must have moved too, or a
+// fetch lets the chains of this kind be fetched until none is far ahead. Our tip must have moved too, or a
 // peer whose sessions are shorter than the wait would never be asked for a body.
-func (b *blocks) catchUp(ctx context.Context) error {
+func (u catchUp) fetch(ctx context.Context) error {
 	began, err := stm.Query(ctx, func(tx *stm.Tx) chain.Tip {
-		b.stage.Set(tx, fetching)
-		return b.selection(tx).Tip()
+		u.stage.Set(tx, fetching)
+		return u.blocks.selection(tx).Tip()
 	})
 	if err != nil {
 		return err
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		tx.Check(b.selection(tx).Tip() != began && !b.isFarBehind(tx))
-		b.stage.Set(tx, current)
+		tx.Check(u.blocks.selection(tx).Tip() != began && !u.isFarBehind(tx))
+		u.stage.Set(tx, current)
 		return nil
 	})
 }
