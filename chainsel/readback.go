@@ -23,6 +23,11 @@ func (k *keeper[S]) keepIfReadable(ctx context.Context, s *snapshot[S]) error {
 		return k.commit(ctx, s, written)
 	}
 	k.emit(ctx, Event{Snapshot: snapshotUnusable, Block: s.at, Err: written.Err})
+	b := new(store.Batch)
+	k.disk.Drop(b, s.at.BlockNo) // a snapshot from the end of a run may have this number, and has then lost its chunks
+	if err := applied(ctx, k.disk.Store, b, store.Visible); err != nil {
+		return fmt.Errorf("chainsel: deleting a snapshot: %w", err)
+	}
 	return k.disk.Sweep(ctx)
 }
 

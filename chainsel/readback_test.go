@@ -59,6 +59,22 @@ func TestSnapshotThatDoesNotDecodeReplacesNothing(t *testing.T) {
 	}
 }
 
+// If SnapshotEvery equals K, a run's first snapshot has the number of the one from the end of the previous run.
+func TestSnapshotThatDoesNotDecodeLeavesNoManifestOverItsChunks(t *testing.T) {
+	ctx, blocks, mem := t.Context(), counted(60), store.NewMemory()
+	cfg, _, _ := snapping(mem)
+	cfg.Retain = 5
+	k := stepped(t, cfg, blocks...).c.keeper
+	for _, n := range []int{10, 20} {
+		require.NoError(t, k.keepUnlessPassed(ctx, &snapshot[any]{tipOf(blocks[:n]), stateAfter(blocks[:n]), chain.BlockNo(n)}))
+	}
+	require.NoError(t, k.keep(ctx, &snapshot[any]{tipOf(blocks[:30]), stateAfter(blocks[:30]), 25}))
+	k.encode = func(any) iter.Seq[[]byte] { return slices.Values([][]byte{[]byte("cut short")}) }
+	require.NoError(t, k.keepUnlessPassed(ctx, &snapshot[any]{tipOf(blocks[:30]), stateAfter(blocks[:30]), 30}))
+	require.NoError(t, k.keep(ctx, &snapshot[any]{tipOf(blocks), stateAfter(blocks), 55}))
+	require.Equal(t, []int{60, 20, 10}, snapshotsOf(t, mem), "a damaged snapshot must not count as one of the two final ones")
+}
+
 func TestFailedLoadDeletesOnlyTheManifestOfAMissingState(t *testing.T) {
 	ctx, blocks := t.Context(), counted(20)
 	for failure, want := range map[error][]int{errors.New("connection refused"): {10, 5}, fs.ErrNotExist: nil, store.ErrNotFound: nil} {
