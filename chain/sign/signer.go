@@ -48,6 +48,9 @@ func (d Domain) Message(content []byte) []byte { return d.message(content) }
 // SignContext is like Sign, and also takes an external key. It verifies a signer's answer, since peers
 // would ban a node for a wrong signature. An error wraps [ErrSigner].
 func (d Domain) SignContext(ctx context.Context, key PrivateKey, content []byte) (Signature, error) {
+	if key.IsZero() { // code that signs on request also runs on nodes without a key
+		return nil, fmt.Errorf("%w: there is no key", ErrSigner)
+	}
 	if key.external == nil {
 		return d.Sign(key, content), nil
 	}

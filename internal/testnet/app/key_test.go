@@ -59,6 +59,8 @@ func TestAProgramSignsOnlyItsOwnKinds(t *testing.T) {
 	}
 	_, none := splitKey(sign.PrivateKey{}, genesis, store.NewMemory())
 	require.True(t, none.IsZero())
+	_, err = own.SignContext(t.Context(), none, nil) // any client can ask a full node
+	require.ErrorIs(t, err, sign.ErrSigner)
 }
 
 func TestAProgramsFailuresPauseNoVote(t *testing.T) {
