@@ -83,6 +83,9 @@ func (g *pinGuard) condition(tx *stm.Tx) health.Condition {
 			"so its validators may have withdrawn, and it takes no block without a new pin", g.cfg.CatchUp.TrustPeriod)
 		c.Remedy = g.cfg.pinRemedy()
 	}
+	if g.late(tx) && !g.mustHavePin(tx) { // a deployment keeps its pin, whose node may be lost
+		c.Remedy += "; if the whole network has stood still since this node's last block, restart it without a pin"
+	}
 	if g.cfg.Retain == 0 && g.expired(tx) && g.tooFar(tx) && !g.view.pin.path.Get(tx).known() {
 		c.Remedy += fmt.Sprintf("; a replay reaches no pin that is over %d blocks ahead, so to keep all blocks that far, "+
 			"let the node dial only peers that you trust, and give it a --trust-period (CatchUpConfig.TrustPeriod) above %v",

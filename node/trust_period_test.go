@@ -56,6 +56,19 @@ func TestLateNodeNeedsAPinUnlessTheNetworkMayNeedIt(t *testing.T) {
 	})
 }
 
+func TestLateValidatorThatWaitsForItsPinIsToldHowANetworkRestarts(t *testing.T) {
+	runRig(t, func(r *rig) {
+		remedy := func(options ...option) string {
+			n := r.open(append(options, late, pinBlock(blockAfter(r.genesis.Tip(), 1, "")))...)
+			r.True(n.view.pin.closed.Load(r.ctx))
+			return rigQuery(r, n.pinGuard.condition).Remedy
+		}
+		r.Contains(remedy(withKey(0)), "without a pin")
+		r.Contains(remedy(sentry), "without a pin")
+		r.NotContains(remedy(), "without a pin")
+	})
+}
+
 func TestLateSentryIsLeftToReplayOnlyIfItCan(t *testing.T) {
 	runRig(t, func(r *rig) {
 		_, err := joinErased(r.ctx, r.config(late, sentry))
