@@ -4,6 +4,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/testnet"
 )
 
@@ -52,7 +53,8 @@ func register(c *kvledger.Context, name string) error {
 }
 
 func app() kvledger.App[op] {
-	return kvledger.App[op]{Name: "names", Charge: charge, Execute: execute}
+	// A real chain would trust former validators for less time than it holds their deposits.
+	return kvledger.App[op]{Name: "names", Charge: charge, Execute: execute, TrustPeriod: light.Forever}
 }
 
 func main() { testnet.Main(app().Spec(names, spent)) }

@@ -19,6 +19,7 @@ type bugLog struct {
 	resumeAt   int64
 	suppressed uint64
 	leftBehind uint32 // the last version whose tables were reported
+	noPeriod   bool   // the lack of a trust period was reported
 }
 
 func (l *bugLog) report(block head, tx chain.Hash, cause error) {
@@ -46,6 +47,20 @@ func (l *bugLog) reportLeftBehind(block head, tables []string) {
 	cmp.Or(l.logger, slog.Default()).Error("the upgrade leaves entries in tables that App.Tables no longer lists; "+
 		"they stay in the state, where a later App.Migrate can move or delete them",
 		"height", uint64(block.Height), "version", block.Version, "tables", tables)
+}
+
+// reportNoTrustPeriod logs once that a chain without a trust period has changed its validators.
+func (l *bugLog) reportNoTrustPeriod(block head) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.noPeriod {
+		return
+	}
+	l.noPeriod = true
+	cmp.Or(l.logger, slog.Default()).Warn("the validators have changed, and App.TrustPeriod is not set, "+
+		"so former validators can mislead any node without --trust-period; "+
+		"set it below the unbonding period, or to light.Forever, which changes no block",
+		"height", uint64(block.Height))
 }
 
 // explain logs the text of an ordinary error, which a receipt cannot hold because nodes might differ in it.

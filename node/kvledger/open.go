@@ -5,13 +5,10 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
-	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/state"
 )
@@ -113,27 +110,4 @@ func exportedTree(ctx context.Context, db *state.DB, n spec.Node, root chain.Has
 		return state.Tree{}, fmt.Errorf("the file has root %v, the genesis names %v", header.Root, root)
 	}
 	return db.Import(ctx, file, root, n.Genesis.Tip())
-}
-
-// delegationsTable is the table in which package staking keeps stake that is unbonding.
-const delegationsTable = "staking.delegations"
-
-// shortestTrustPeriod returns the shortest App.TrustPeriod of all versions. A node may trust validators
-// of any version, and their stake unbonds in the time of that version.
-//
-// If none has one, it returns 0 for an App with package staking, which the node then refuses. Any other
-// gets light.Forever, because nothing shows whether it ever changes its validators.
-func (r *rules) shortestTrustPeriod() time.Duration {
-	var shortest time.Duration
-	var unbonds bool
-	for ; r != nil; r = r.previous {
-		if r.trustPeriod != 0 && (shortest == 0 || r.trustPeriod < shortest) {
-			shortest = r.trustPeriod
-		}
-		unbonds = unbonds || slices.ContainsFunc(r.tables, func(t Queryable) bool { return t.schema().name == delegationsTable })
-	}
-	if shortest == 0 && !unbonds {
-		return light.Forever
-	}
-	return shortest
 }

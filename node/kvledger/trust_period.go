@@ -1,0 +1,47 @@
+package kvledger
+
+import (
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/node/light"
+)
+
+// delegationsTable is the table in which package staking keeps stake that is unbonding.
+const delegationsTable = "staking.delegations"
+
+// shortestTrustPeriod returns the shortest App.TrustPeriod of all versions. A node may trust validators
+// of any version, and their stake unbonds in the time of that version.
+//
+// If none has one, it returns 0 for an App with package staking, which the node then refuses. Any other
+// gets light.Forever, because nothing shows whether it ever changes its validators.
+func (r *rules) shortestTrustPeriod() time.Duration {
+	var shortest time.Duration
+	var unbonds bool
+	for ; r != nil; r = r.previous {
+		if r.trustPeriod != 0 && (shortest == 0 || r.trustPeriod < shortest) {
+			shortest = r.trustPeriod
+		}
+		unbonds = unbonds || slices.ContainsFunc(r.tables, func(t Queryable) bool { return t.schema().name == delegationsTable })
+	}
+	if shortest == 0 && !unbonds {
+		return light.Forever
+	}
+	return shortest
+}
+
+// warnOfNoTrustPeriod reports a state which shows that the default of light.Forever was wrong. Nothing
+// stricter is safe: if SetWeight failed, adding a period would change blocks, and if the node stopped,
+// one transaction would halt the network.
+func (l *chainLedger) warnOfNoTrustPeriod(s State) {
+	for r := l.rules; r != nil; r = r.previous {
+		if r.trustPeriod != 0 {
+			return
+		}
+	}
+	same := func(a, b ledger.Validator) bool { return a.Key == b.Key && a.Weight == b.Weight }
+	if !slices.EqualFunc(s.stake.Wanted, ledger.GenesisEpoch(l.genesis).Validators, same) {
+		l.bugs.reportNoTrustPeriod(*s.head)
+	}
+}
