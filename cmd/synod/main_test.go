@@ -115,7 +115,7 @@ func TestLotteriesGetLongEpochs(t *testing.T) {
 		require.NoError(t, err)
 		return g.Ledger
 	}
-	long, short := ledgerOf("--epoch-slots 0"), ledgerOf("--epoch-slots 100") // under a lottery, 0 stands for 43,200
+	long, short := ledgerOf("--epoch-slots 43200"), ledgerOf("--epoch-slots 100")
 	require.NotEqual(t, long, short)
 	for _, flags := range []string{"--consensus praos", "--consensus grandpa-praos", "--consensus lottery"} {
 		require.Equal(t, long, ledgerOf(flags), flags)
