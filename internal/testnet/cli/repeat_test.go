@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -36,12 +37,16 @@ func onEachLedger(t *testing.T, test func(payingUser)) {
 	}
 }
 
-// interruptWait ends a command, which lacks only its node's URL, while it waits for a block.
-func (u payingUser) interruptWait(line string) {
+// interrupted ends a command, whose line lacks its node's URL, while it waits for a block.
+func (u payingUser) interrupted(line, flags string) error {
 	ctx, cancel := context.WithCancel(u.Context())
 	defer cancel()
-	_, err := u.run(ctx, line+u.proxy("/events", func(http.ResponseWriter, *http.Request) { cancel() })+" --wait")
-	require.ErrorContains(u, err, "the same command goes on with it")
+	_, err := u.run(ctx, line+u.proxy("/events", func(http.ResponseWriter, *http.Request) { cancel() })+" --wait "+flags)
+	return err
+}
+
+func (u payingUser) interruptWait(line string) {
+	require.ErrorContains(u, u.interrupted(line, ""), "the same command goes on with it")
 }
 
 func TestCommandThatIsRepeatedUntilItSucceedsPaysOnce(t *testing.T) {
@@ -74,6 +79,35 @@ func TestCommandThatIsRepeatedUntilItSucceedsPaysOnce(t *testing.T) {
 		u.ok(payBob + "PORT --again")
 		u.ok(payBob + "PORT")
 		u.hasPaid(6)
+	})
+}
+
+// One node may give up a transaction that its peers still have.
+func TestRepeatAfterALateRefusalPaysOnce(t *testing.T) {
+	onEachLedger(t, func(u payingUser) {
+		givesUp := u.proxy("/tx/", func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprintf(w, `{"hash": %q, "stage": "refused", "reason": "no room"}`, path.Base(r.URL.Path))
+		})
+		u.fails(payBob+givesUp+" --wait", "was refused: no room")
+		u.ok(payBob + "PORT --wait")
+		u.hasPaid(1)
+	})
+}
+
+func TestErrorAdvisesNoRepeatThatWouldPayTwice(t *testing.T) {
+	onEachLedger(t, func(u payingUser) {
+		const withoutAgain = "leave out --again"
+		u.fails(payBob+u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })+" --again", withoutAgain)
+		require.ErrorContains(u, u.interrupted(payBob, "--again"), withoutAgain)
+		u.ok(payBob + "PORT")
+		u.hasPaid(1)
+
+		history := filepath.Join(u.dir, "net/accounts/alice.sent")
+		require.NoError(u, os.Remove(history))
+		require.NoError(u, os.Mkdir(history, 0o700)) // nobody can write that, not even root
+		err := u.interrupted(payBob, "")
+		require.ErrorContains(u, err, "do not repeat the command")
+		require.NotContains(u, err.Error(), "goes on with it")
 	})
 }
 

@@ -48,9 +48,17 @@ func (w Wallet) Send(ctx context.Context, n *api.Client, u UnnamedPayment) error
 	}
 	outcome := u.Report(t.raw, t.resumed)
 	if errors.As(outcome, new(UncertainError)) {
-		return outcome
+		return p.adviseRepeat(t, outcome)
 	}
 	return cmp.Or(p.settle(ctx, t, outcome == nil), outcome)
+}
+
+// adviseRepeat adds to an uncertain outcome whether an equal command would find t.
+func (p *payer) adviseRepeat(t signed, outcome error) error {
+	if t.Open && (p.saved || t.resumed) {
+		return fmt.Errorf("%w; the same command goes on with it", outcome)
+	}
+	return fmt.Errorf("%w; it cannot be recorded in %s, so check it with tx show, and do not repeat the command", outcome, p.history.file)
 }
 
 // payer is one call of Send.
