@@ -96,18 +96,25 @@ func TestRepeatAfterALateRefusalPaysOnce(t *testing.T) {
 
 func TestErrorAdvisesNoRepeatThatWouldPayTwice(t *testing.T) {
 	onEachLedger(t, func(u payingUser) {
-		const withoutAgain = "leave out --again"
-		u.fails(payBob+u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })+" --again", withoutAgain)
-		require.ErrorContains(u, u.interrupted(payBob, "--again"), withoutAgain)
+		const warning = "a repeat with --again would pay once more"
+		u.fails(payBob+u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })+" --again", warning)
+		require.ErrorContains(u, u.interrupted(payBob, "--again"), warning)
 		u.ok(payBob + "PORT")
 		u.hasPaid(1)
+	})
+}
 
+func TestPaymentThatCannotBeRecordedNeedsAgain(t *testing.T) {
+	onEachLedger(t, func(u payingUser) {
 		history := filepath.Join(u.dir, "net/accounts/alice.sent")
-		require.NoError(u, os.Remove(history))
 		require.NoError(u, os.Mkdir(history, 0o700)) // nobody can write that, not even root
-		err := u.interrupted(payBob, "")
+		u.fails(payBob+"PORT", "alice.sent cannot be written; give it a writable directory, or add --again")
+		u.hasPaid(0)
+
+		err := u.interrupted(payBob, "--again")
 		require.ErrorContains(u, err, "do not repeat the command")
 		require.NotContains(u, err.Error(), "goes on with it")
+		u.hasPaid(1)
 	})
 }
 

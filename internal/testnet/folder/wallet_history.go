@@ -54,8 +54,8 @@ func (s sentTransfer) holdsElsewhere(nonce uint64, peer string) bool {
 	return s.isConfirmed() && s.Node != peer && s.Nonce == nonce
 }
 
-// history lists the last transactions of an account, oldest first. A payment goes on without it, as
-// in a directory that is read-only.
+// history lists the last transactions of an account, oldest first. Where it cannot be written,
+// a payment without a name needs UnnamedPayment.Again.
 type history struct {
 	file    string
 	entries []sentTransfer

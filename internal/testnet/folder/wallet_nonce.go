@@ -127,12 +127,22 @@ func behind(s sentTransfer) error {
 	return fmt.Errorf("nothing was sent: %w: %v with nonce %d went to %s, so send there", ErrNodeBehind, s.Hash, s.Nonce, s.Node)
 }
 
+// ErrUnrecorded begins the error for a payment that its repeat could not find. UnnamedPayment.Again sends it nevertheless.
+var ErrUnrecorded = errors.New("nothing was sent, since a repeat of this command would pay twice")
+
 // post records t as open, and then hands it to the node.
 func (p *payer) post(ctx context.Context, t signed) error {
 	p.claim(t)
 	t.Open = true
 	t.Refused = false
+	required := !p.again && !t.resumed // the history has a resumed one already
+	if required && p.unlocked {
+		return fmt.Errorf("%w: no file can be created beside %s", ErrUnrecorded, p.history.file)
+	}
 	p.saved = p.history.put(t.sentTransfer)
+	if required && !p.saved {
+		return fmt.Errorf("%w: %s cannot be written", ErrUnrecorded, p.history.file)
+	}
 	id, err := p.node.SubmitNew(ctx, t.raw)
 	if err == nil && id != t.Hash {
 		return fmt.Errorf("the node took another transfer than the one sent: %v instead of %v", id, t.Hash)
@@ -144,8 +154,8 @@ func (p *payer) post(ctx context.Context, t signed) error {
 func (p *payer) sendFirst(ctx context.Context, t signed) error {
 	earlier, listed := p.history.find(t.Hash)
 	err := p.post(ctx, t)
-	if err == nil {
-		return nil
+	if err == nil || errors.Is(err, ErrUnrecorded) {
+		return err
 	}
 	if !p.isSalted(t) { // a lookup could not settle this, since an equal payment has the same hash
 		if listed && !earlier.Open && (errors.Is(err, api.ErrDuplicate) || lostNonce(err)) { // a lagging node has suggested its nonce

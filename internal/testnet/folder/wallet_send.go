@@ -15,7 +15,7 @@ import (
 // Report has returned an outcome. An equal payment finishes an open one whose command has ended.
 type UnnamedPayment struct {
 	Draft Draft
-	Again bool // forget the equal open payment, and pay anew; see also ErrNodeBehind
+	Again bool // forget the equal open payment, and pay anew; see also ErrNodeBehind and ErrUnrecorded
 
 	// Order, if set, takes the place of that guess: the calls with one Order and equal drafts are one payment,
 	// for as long as the history lists it.
@@ -40,7 +40,7 @@ func (w Wallet) Send(ctx context.Context, n *api.Client, u UnnamedPayment) error
 	p := &payer{wallet: w, node: n, draft: u.Draft, again: u.Again, order: u.Order, salt: max(env.Rand(ctx).Uint32(), 1)}
 	defer p.release()
 	t, err := p.handOver(ctx)
-	if err != nil && t.raw != nil && (!isRefusal(err) || lostNonce(err)) {
+	if err != nil && t.raw != nil && !errors.Is(err, ErrUnrecorded) && (!isRefusal(err) || lostNonce(err)) {
 		return UncertainError{err}
 	}
 	if err != nil {
