@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
@@ -51,6 +52,38 @@ func TestRecordedRulesHoldForEveryVersion(t *testing.T) {
 	ch.Advance(time.Second)
 	require.EqualValues(t, 2, rulesIn(ch.State()))
 	require.Equal(t, kvledger.BadEncoding, must(ch.Send(key(0), run(""))).Failure, "this version has promised to list its tables")
+}
+
+// Both releases run under Rules 2, but only one of them may use a table that it does not list.
+func TestRulesAreStatedOnlyWithTheVersion(t *testing.T) {
+	stating := func(app kvledger.App[op]) kvledger.App[op] {
+		app.Rules = 2
+		return app
+	}
+	haltOf := func(release kvledger.App[op], ch *kvledgertest.Chain[op]) error {
+		return must(release.Open(t.Context(), specOf(ch.Genesis()))).Ledger.(ledger.Halting[kvledger.State]).Halt(ch.State())
+	}
+	release := bank(nil)
+	release.Tables = []kvledger.Queryable{balances}
+	ch := kvledgertest.New(t, release, kvledger.Genesis{})
+	for range 2 { // the founding version, and a later one
+		ch.Advance(time.Second)
+		require.NoError(t, haltOf(release, ch))
+		err := haltOf(stating(release), ch)
+		require.ErrorIs(t, err, ledger.ErrHalt)
+		require.ErrorContains(t, err, "has begun with App.Rules unset")
+
+		release = release.Next()
+		release.UpgradeAt = ch.Block().Header.BlockNo() + 1
+		require.NoError(t, haltOf(stating(release), ch), "the next version may state them")
+		if release.Version == 1 {
+			ch = kvledgertest.Restart(ch, release)
+		}
+	}
+	ch = kvledgertest.Restart(ch, stating(release))
+	ch.Advance(time.Second)
+	require.NoError(t, haltOf(stating(release), ch))
+	require.ErrorContains(t, haltOf(release, ch), "has begun with App.Rules set")
 }
 
 func TestUnsetAppMayUseEveryTableThatCanBeStored(t *testing.T) {

@@ -112,5 +112,5 @@ func TestRootsOfRules2(t *testing.T) {
 	app.Rules = 2
 	app.Heartbeat = 5
 	require.Equal(t, "512c1c90cac9983c0b2f61376ce7be0d04f49f72f95def177cf27fbb5cf828fe", migratingHistory(t, app))
-	require.Equal(t, "8a456d0ded2fec297cbd163f36a3ad7d4a2f8a604ec4cf297da2a7ff9dfd6dc5", migratingHistory(t, oddApp()), "without App.Rules")
+	require.Equal(t, "74fee5365b2f46a173961eb1ba11647591026a9304378fe83d02521100f92cd2", migratingHistory(t, oddApp()), "without App.Rules")
 }
