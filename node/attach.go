@@ -24,7 +24,7 @@ func (n *assembly) newAttachment() *attach.Attachment {
 	limits.PublicUploadBytesPerSecond = 0 // the node's accounts enforce it
 	return attach.New(attach.Config{
 		Attach: func(ctx context.Context, s *registry.Scope, network p2p.Network) ([]mesh.Session, error) {
-			return cfg.Attach(ctx, s, &Node[any, any]{n}, network)
+			return cfg.Attach(ctx, s, n, network)
 		},
 		Network: attachedNetwork{cfg.Network, greetedNetwork{cfg.Network, n.greeter}}, Reserved: cfg.Engine.Protocols(),
 		Banned: cfg.Peers.Refused, Essential: n.conduct.essential, Light: n.conduct.light,

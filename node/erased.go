@@ -98,7 +98,7 @@ func joinErased(ctx context.Context, cfg *settings) (chain.Tip, error) {
 
 // eraseSettings copies every field of c. A field that is nil stays nil.
 func eraseSettings[S, X any](c Config[S, X]) *settings {
-	e := &settings{Config: Config[any, any]{
+	e := &settings{erasedConfig: erasedConfig{
 		Initial: c.Initial, States: erase.States(c.States), Encode: erase.Encoder(c.Encode), Decode: erase.Decoder(c.Decode),
 		Genesis: c.Genesis, K: c.K, Store: c.Store, Network: c.Network, Peers: c.Peers, NoIndex: c.NoIndex,
 		SnapshotEvery: c.SnapshotEvery, Retain: c.Retain, JoinBytesMax: c.JoinBytesMax,
@@ -120,8 +120,8 @@ func eraseSettings[S, X any](c Config[S, X]) *settings {
 		}
 	}
 	if attach := c.Attach; attach != nil {
-		e.Attach = func(ctx context.Context, s *registry.Scope, n *Node[any, any], network p2p.Network) ([]mesh.Session, error) {
-			return attach(ctx, s, &Node[S, X]{n.parts}, network)
+		e.Attach = func(ctx context.Context, s *registry.Scope, n erasedNode, network p2p.Network) ([]mesh.Session, error) {
+			return attach(ctx, s, &Node[S, X]{n}, network)
 		}
 	}
 	if c.Ledger != nil {

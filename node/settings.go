@@ -13,7 +13,7 @@ import (
 // settings is a Config without type parameters. All components read it, and none changes it after
 // complete has filled in the defaults.
 type settings struct {
-	Config[any, any]
+	erasedConfig
 	extensions execution.Extensions
 	offline    bool // only the store is used, as by Rollback and Export
 

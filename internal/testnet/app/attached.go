@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
@@ -15,7 +16,12 @@ import (
 // attached is what surrounds the ledger's node.Config.Attach in one run of a node.
 type attached struct {
 	routes   mountPoint
-	panicked stm.Var[string] // the first panic, without its stack
+	panicked thin.Var[string] // the first panic, without its stack
+}
+
+//go:noinline
+func newAttached() *attached {
+	return &attached{routes: mountPoint{stm.NewVar[*mounted](nil)}, panicked: stm.NewVar("")}
 }
 
 // AttachmentPanicked reports whether an event tells of a panic in what node.Config.Attach has started.
@@ -27,7 +33,10 @@ func AttachmentPanicked(e node.PeerEvent) bool {
 func (a *attached) observe(ctx context.Context, e node.PeerEvent) {
 	if AttachmentPanicked(e) && a.panicked.Load(ctx) == "" {
 		line, _, _ := strings.Cut(e.Err.Error(), "\n")
-		a.panicked.Store(ctx, line)
+		_ = stm.Do(ctx, func(tx *stm.Tx) error { // it does not wait
+			a.panicked.Set(tx, line)
+			return nil
+		})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -22,7 +23,7 @@ var (
 func refuseMount(*registry.Scope, http.Handler) error { return errMountScope }
 
 // mountPoint serves the handler of spec.Node.Mount, or 503 while there is none.
-type mountPoint struct{ current stm.Var[*mounted] }
+type mountPoint struct{ current thin.Var[*mounted] }
 
 // mounted is one call of spec.Node.Mount.
 type mounted struct {
@@ -59,7 +60,10 @@ func (p *mountPoint) hold(ctx context.Context, m *mounted, ready func()) error {
 	}
 	ready()
 	_ = stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry }) // until ctx ends
-	p.current.Store(ctx, nil)
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {                     // it does not wait
+		p.current.Set(tx, nil)
+		return nil
+	})
 	return stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error {
 		tx.Check(m.requests.Get(tx) == 0)
 		return nil
