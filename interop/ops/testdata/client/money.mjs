@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
-import { connect, keyFromSeed } from "@synodkit/client";
+import { connect, fileJournal, keyFromSeed } from "@synodkit/client";
 
 const [url, seed] = process.argv.slice(2);
 const key = await keyFromSeed(seed);
@@ -39,6 +39,13 @@ test("a payment, a failure and a refusal", async () => {
 test("an id needs a journal, and a file journal outlasts its process", async () => {
   const To = "99".repeat(32);
   await assert.rejects(client.send(key, "send", { To, Amount: 5 }, { id: "order 17" }), { code: "invalid", message: /fileJournal/ });
+  const rivals = [fileJournal("journals/rivals"), fileJournal("journals/rivals")];
+  const item = "synod/alice/id/order 17";
+  for (const journal of rivals) assert.equal(await journal.getItem(item), null);
+  await rivals[0].setItem(item, "first");
+  await assert.rejects(rivals[1].setItem(item, "second"), { code: "pending", message: /another process/ });
+  assert.equal(await rivals[1].getItem(item), "first");
+
   const program = `import { connect, fileJournal, keyFromSeed } from "@synodkit/client";
     const [url, seed, To] = process.argv.slice(1);
     const client = await connect(url, { poll: 20, journal: fileJournal("journals/alice") });
