@@ -4,7 +4,6 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/node/kvledger"
-	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/testnet"
 )
 
@@ -53,8 +52,7 @@ func register(c *kvledger.Context, name string) error {
 }
 
 func app() kvledger.App[op] {
-	// A real chain would trust former validators for less time than it holds their deposits.
-	return kvledger.App[op]{Name: "names", Charge: charge, Execute: execute, TrustPeriod: light.Forever}
+	return kvledger.App[op]{Name: "names", Charge: charge, Execute: execute}
 }
 
 func main() { testnet.Main(app().Spec(names, spent)) }

@@ -17,7 +17,6 @@ import (
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/staking"
-	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/store"
 )
@@ -94,7 +93,6 @@ func TestGenesisOfALaterFormatIsRefused(t *testing.T) {
 
 func TestTrustPeriodReachesTheNode(t *testing.T) {
 	app := bank(nil)
-	require.Equal(t, light.Forever, openBare(app, funded(1), store.NewMemory()).CatchUp.TrustPeriod)
 	app.Tables = append(app.Tables, staking.Tables()...)
 	require.Zero(t, openBare(app, funded(1), store.NewMemory()).CatchUp.TrustPeriod, "the node refuses that")
 	app.TrustPeriod = time.Hour

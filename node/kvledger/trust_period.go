@@ -11,32 +11,39 @@ import (
 // delegationsTable is the table in which package staking keeps stake that is unbonding.
 const delegationsTable = "staking.delegations"
 
+// trustPeriodDefault is two thirds of the usual unbonding period of three weeks.
+const trustPeriodDefault = 14 * 24 * time.Hour
+
 // shortestTrustPeriod returns the shortest App.TrustPeriod of all versions. A node may trust validators
 // of any version, and their stake unbonds in the time of that version.
 //
-// If none has one, it returns 0 for an App with package staking, which the node then refuses. Any other
-// gets light.Forever, because nothing shows whether it ever changes its validators.
+// If none has one, it returns 0 for an App with package staking, which the node then refuses. Of any other,
+// nothing shows whether it ever changes its validators, and a forged history need not. So it gets the default,
+// unless it runs under older Rules, whose stored networks must start unchanged.
 func (r *rules) shortestTrustPeriod() time.Duration {
 	var shortest time.Duration
 	var unbonds bool
-	for ; r != nil; r = r.previous {
-		if r.trustPeriod != 0 && (shortest == 0 || r.trustPeriod < shortest) {
-			shortest = r.trustPeriod
+	for v := r; v != nil; v = v.previous {
+		if v.trustPeriod != 0 && (shortest == 0 || v.trustPeriod < shortest) {
+			shortest = v.trustPeriod
 		}
-		unbonds = unbonds || slices.ContainsFunc(r.tables, func(t Queryable) bool { return t.schema().name == delegationsTable })
+		unbonds = unbonds || slices.ContainsFunc(v.tables, func(t Queryable) bool { return t.schema().name == delegationsTable })
 	}
-	if shortest == 0 && !unbonds {
-		return light.Forever
+	switch {
+	case shortest != 0 || unbonds:
+		return shortest
+	case r.level >= 2:
+		return trustPeriodDefault
 	}
-	return shortest
+	return light.Forever
 }
 
-// warnOfNoTrustPeriod reports a state which shows that the default of light.Forever was wrong. Nothing
+// warnOfNoTrustPeriod reports a state which shows that the default of older Rules was wrong. Nothing
 // stricter is safe: if SetWeight failed, adding a period would change blocks, and if the node stopped,
 // one transaction would halt the network.
 func (l *chainLedger) warnOfNoTrustPeriod(s State) {
 	for r := l.rules; r != nil; r = r.previous {
-		if r.trustPeriod != 0 {
+		if r.trustPeriod != 0 || r.level >= 2 {
 			return
 		}
 	}
