@@ -73,7 +73,7 @@ func TestSuggestedCommandMakesARecord(t *testing.T) {
 	require.Equal(t, http.StatusForbidden, res.StatusCode)
 	said, err = exec.Command("sh", "-c", suggestion).CombinedOutput()
 	require.Error(t, err)
-	require.Equal(t, "notary: the title \"motto\" is taken (HTTP 400)\n", string(said))
+	require.Regexp(t, `^notary: the title "motto" is taken \(HTTP 400\); if a proxy may have given transaction \w+ to another node, .*\n$`, string(said))
 }
 
 // unreadable is a ledger with a fail point of its own.

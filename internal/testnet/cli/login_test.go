@@ -64,21 +64,21 @@ func emptyNode(t *testing.T, dir string, pid int) http.Handler {
 func TestCommandsShowNoPassword(t *testing.T) {
 	dir, folders := initFolders(t, 1, "--consensus", "tendermint")
 	node := behindLogin(t, emptyNode(t, dir, 1))
-	for line, want := range map[string]string{
-		"settings --node NODE":                               "shows no settings",
-		"status --node NODE?key=1":                           "is not the URL of a node",
-		"store verify --node NODE/elsewhere":                 "/checkpoint",
-		"store restore --home DIR --timeout 1ms --node NODE": "has no such blocks",
-		"backup --home DIR --out DIR/../saved --node NODE":   "give its URL with --node",
-		"node --home DIR --join-block NODE/elsewhere":        "want a block's hash",
-		"dashboard http://wallet:sesame,@127.0.0.1":          "must not hold a user or password",
+	for _, c := range []struct{ line, want string }{
+		{"node --home DIR --join-block NODE/elsewhere", "want a block's hash"}, // first, since a node with a store starts without its pin
+		{"settings --node NODE", "shows no settings"},
+		{"status --node NODE?key=1", "is not the URL of a node"},
+		{"store verify --node NODE/elsewhere", "/checkpoint"},
+		{"store restore --home DIR --timeout 1ms --node NODE", "has no such blocks"},
+		{"backup --home DIR --out DIR/../saved --node NODE", "give its URL with --node"},
+		{"dashboard http://wallet:sesame,@127.0.0.1", "must not hold a user or password"},
 	} {
-		args := strings.Fields(line)
+		args := strings.Fields(c.line)
 		for i := range args {
 			args[i] = strings.NewReplacer("NODE", node, "DIR", folders[0]).Replace(args[i])
 		}
 		err := Run(t.Context(), cointest.App(), args, io.Discard, io.Discard)
-		require.ErrorContains(t, err, want, line)
+		require.ErrorContains(t, err, c.want, c.line)
 		require.NotContains(t, err.Error(), "sesame")
 	}
 	t.Setenv(display.Variable, display.Terminal)
