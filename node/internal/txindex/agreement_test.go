@@ -75,14 +75,18 @@ func TestQueriesAgreeAtEveryMoment(t *testing.T) {
 						lines = append(lines, fmt.Sprint("line", len(lines)))
 						n.Submit(0, []byte(lines[len(lines)-1]))
 						at, until := n.Node(0), env.Now(n.Ctx).Add(slot)
-						n.Must(stm.Do(n.Ctx, func(tx *stm.Tx) error {
-							if at.Pool().Lagging().Snapshot(tx).Tip != at.Tip(tx) {
+						for lags := false; env.Now(n.Ctx).Before(until); {
+							lagged := lags
+							n.Must(stm.Do(n.Ctx, func(tx *stm.Tx) error {
+								lags = at.Pool().Lagging().Snapshot(tx).Tip != at.Tip(tx)
+								err := disagreement(tx, at, lines)
+								tx.Check(err != nil || lags != lagged || env.Reached(tx, until))
+								return err
+							}))
+							if lags {
 								behind++
 							}
-							err := disagreement(tx, at, lines)
-							tx.Check(err != nil || env.Reached(tx, until))
-							return err
-						}))
+						}
 					}
 				}
 				for round := range 4 {
