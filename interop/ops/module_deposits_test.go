@@ -29,7 +29,7 @@ func TestModuleWatcherCreditsDepositsWhateverTheEvents(t *testing.T) {
 	launch := []string{"init", "--nodes", "1", "--slot", "100ms"}
 
 	balances := write(t, in("balances.csv"), 0o644, []byte(script("genesis")))
-	run(t, chain, append(launch, "--out", in("first"), "--genesis-data", balances)...)
+	run(t, chain, append(launch, "--out", in("first"), "--genesis-data", balances, "--weights", "200000000000")...)
 	first := startNode(t, chain, in("first/node0"), "--retain-states", "10000")
 	awaitFinal(t, firstNode, 1)
 	height := script("first", firstNode, in("state"))

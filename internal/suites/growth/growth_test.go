@@ -37,7 +37,8 @@ func TestCostsStayLevel(t *testing.T) {
 		{"state/cache", 5, rereadAfterWrites, factors{cacheMisses: 2}},
 		{"state/export", 2000, rereadAfterExport, factors{pageReads: 2}},
 		{"state/sync", 30, slowState(1), factors{statePasses: 1, joinTime: 11}},
-		{"state/sync from three", 20, slowState(3), factors{statePasses: 2, joinTime: 12}},
+		// With 20 s, a join would take just the first peer's turn of a minute, and chance would decide whether it fits.
+		{"state/sync from three", 30, slowState(3), factors{statePasses: 2, joinTime: 12}},
 		{"backlog/tendermint", 300, backlog("tendermint", false), factors{blockChecks: 1.5}},
 		{"backlog/jolteon", 300, backlog("jolteon", false), factors{blockChecks: 1.5}},
 		{"backlog/mysticeti", 300, backlog("mysticeti", false), factors{blockChecks: 1.5}},

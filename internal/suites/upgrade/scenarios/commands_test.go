@@ -68,16 +68,17 @@ func TestAddNodeExtendsADeployment(t *testing.T) {
 }
 
 // runNode runs a network of one node on loopback until the test ends.
-func runNode(t *testing.T) (home, url string) {
+func runNode(t *testing.T, flags ...string) (home, url string) {
 	home = filepath.Join(t.TempDir(), "net")
 	mustRun(t, "init", "--out", home, "--nodes", "1", "--slot", "20ms", "--epoch-slots", "1000", "--consensus", "tendermint")
-	return home, runFolder(t, filepath.Join(home, "node0"))
+	return home, runFolder(t, filepath.Join(home, "node0"), flags...)
 }
 
-func runFolder(t *testing.T, dir string) (url string) {
+func runFolder(t *testing.T, dir string, flags ...string) (url string) {
 	ended := make(chan error, 1)
 	go func() {
-		_, err := command(t.Context(), "node", "--home", dir, "--http", "127.0.0.1:0", "--listen", "/ip4/127.0.0.1/tcp/0")
+		args := []string{"node", "--home", dir, "--http", "127.0.0.1:0", "--listen", "/ip4/127.0.0.1/tcp/0"}
+		_, err := command(t.Context(), append(args, flags...)...)
 		ended <- err
 	}()
 	t.Cleanup(func() { require.NoError(t, <-ended) })

@@ -13,8 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// Both tests take the upgrade step that keeps what v0.8.0 did by default.
+
 func TestProxyPassesItsOwnHost(t *testing.T) {
-	_, url := runNode(t)
+	_, url := runNode(t, "--http-host", "proxy.example")
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url+"/peers", nil)
 	require.NoError(t, err)
 	request.Host = "proxy.example"
@@ -40,7 +42,7 @@ func TestSignerServesAnOlderCopyOfANetwork(t *testing.T) {
 
 	ended := make(chan error, 1)
 	go func() {
-		_, err := command(t.Context(), "signer", "--home", vault)
+		_, err := command(t.Context(), "signer", "--home", vault, "--exclusive=false")
 		ended <- err
 	}()
 	t.Cleanup(func() { require.NoError(t, <-ended) })
