@@ -159,6 +159,8 @@ func serveSlowly(ctx context.Context, conn p2p.Conn, c *chainsel.Chain[int], pau
 			if err == nil {
 				err = s.Flush()
 			}
+		default: // the peer is done, or Recv has failed
+			return err
 		}
 		if err != nil {
 			return err
