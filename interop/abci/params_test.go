@@ -247,6 +247,7 @@ func TestConfiguredLimitsApply(t *testing.T) {
 	c.base.Interval = time.Hour
 	c.base.Mempool = MempoolConfig{TxsMax: 2, BytesMax: 12, TxBytesMax: 8, NoRecheck: true}
 	c.base.RPC = RPCConfig{RequestBytesMax: 500}
+	c.base.Versions.Ceiling = new(uint32) // or the first block would wait for the founders, who do not run
 	n := c.start(3, &journal{})
 	send := func(size int) error { return errorOf(n.rpc.BroadcastTxSync(ctx, make([]byte, size))) }
 	n.submit("until 0")
