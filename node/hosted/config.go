@@ -28,7 +28,8 @@ type Config struct {
 	// Idle is how long the chain waits for a transaction before it makes an empty block. Give all
 	// nodes the same, since one with a shorter wait takes the pause for a stall. It has no limit, but keep
 	// it well below the Heartbeat of a kvledger.App. Once all heartbeats look overdue, package staking
-	// lets a validator retire although the others are no quorum, which halts the chain.
+	// refuses a retirement until it is repeated. Under App.Rules 1 it instead lets a validator retire
+	// although the others are no quorum, which halts the chain.
 	Idle time.Duration
 	// Interval is the least time between two blocks. It is never less than a slot, and with
 	// Traits.Ticks it must not be more.
