@@ -2,6 +2,7 @@ package account
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -99,19 +100,24 @@ type cost struct {
 	handling            time.Duration
 }
 
-// meter is a p2p.Stream that counts. Its fields belong to whoever reads and writes. There is one for as long as each session lives, so it is small, and so
+// meter is a p2p.Stream that counts. There is one for as long as each session lives, so it is small, and so
 // are the frames of its methods, which lie on the stack while the session waits.
 type meter struct {
 	p2p.Stream
-	clock    env.Clock
-	of       *accounts
-	settle   func(d deed, more cost) (wait time.Duration) // posts, and waits
+	clock  env.Clock
+	of     *accounts
+	settle func(d deed, more cost) (wait time.Duration) // posts, and waits
+	until  time.Time                                    // the read deadline as it was set
+	pushed func() bool                                  // see MeterPushed; may be nil
+
+	// One task may read while another writes, as those of a request.Endpoint do. Nothing waits, or even
+	// reads the clock, while it holds mu.
+	mu       sync.Mutex
 	more     cost
 	posted   time.Duration // when it last told; by the clock's Elapsed, as the next
 	since    time.Duration // when what was read began to be handled
 	handling bool          // it is
-	until    time.Time     // the read deadline as it was set
-	pushed   func() bool   // see MeterPushed; may be nil
+	reading  bool          // a Read is under way
 }
 
 func (m *meter) setPushed(applies func() bool) { m.pushed = applies }
@@ -127,8 +133,11 @@ func (m *meter) Read(p []byte) (int, error) {
 }
 
 func (m *meter) enter(held int) error {
-	now := m.rest()
-	m.more.held = held
+	now, _ := m.rest()
+	m.mu.Lock()
+	m.more.held, m.reading = held, true
+	m.handling = false // a Write may have ended just now
+	m.mu.Unlock()
 	if wait := m.tell(moving, now); wait > 0 && !m.until.IsZero() {
 		return m.SetReadDeadline(m.until.Add(wait))
 	}
@@ -136,27 +145,43 @@ func (m *meter) enter(held int) error {
 }
 
 func (m *meter) took(n int) {
-	if m.more.read += n; n > 0 {
-		m.since, m.handling = m.clock.Elapsed(), true
+	m.mu.Lock()
+	m.more.read += n
+	m.reading = false
+	m.mu.Unlock()
+	if n > 0 {
+		m.handle()
+	}
+}
+
+// handle begins or resumes the handling of what was read, unless another task waits to read more.
+func (m *meter) handle() {
+	now := m.clock.Elapsed()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.reading {
+		m.since, m.handling = now, true
 	}
 }
 
 // Write implements p2p.Stream. Then it may wait, as Read does before: one request may ask for very much. The time that writing takes is the network's.
 func (m *meter) Write(p []byte) (int, error) {
-	handling := m.handling
-	m.rest()
+	_, handling := m.rest()
 	n, err := m.Stream.Write(p)
+	m.mu.Lock()
 	m.more.written += n
+	m.mu.Unlock()
 	m.tell(moving, m.clock.Elapsed())
 	if handling {
-		m.since, m.handling = m.clock.Elapsed(), true
+		m.handle()
 	}
 	return n, err
 }
 
 // Watch implements p2p.Stream: who calls it is about to wait.
 func (m *meter) Watch() {
-	m.tell(waiting, m.rest())
+	now, _ := m.rest()
+	m.tell(waiting, now)
 	m.Stream.Watch()
 }
 
@@ -166,27 +191,37 @@ func (m *meter) SetReadDeadline(t time.Time) error {
 	return m.Stream.SetReadDeadline(t)
 }
 
-// rest ends the handling of what was read, and says what time it is.
-func (m *meter) rest() (now time.Duration) {
+// rest ends the handling of what was read. It says what time it is, and whether there was any.
+func (m *meter) rest() (now time.Duration, handled bool) {
 	now = m.clock.Elapsed()
-	if m.handling {
-		m.more.handling += now - m.since
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if handled = m.handling; handled {
+		m.more.handling += max(now-m.since, 0) // the other task may have read the clock later
 		m.handling = false
 	}
-	return now
+	return now, handled
 }
 
 // tell posts what has come together, unless it is little and the last time was just now.
 func (m *meter) tell(d deed, now time.Duration) (wait time.Duration) {
-	if now-m.posted < postEvery && m.of.weight(m.more) < postLoad {
+	m.mu.Lock()
+	more := m.more
+	due := now-m.posted >= postEvery || m.of.weight(more) >= postLoad
+	if due {
+		m.more, m.posted = cost{held: more.held}, now
+	}
+	m.mu.Unlock()
+	if !due {
 		return 0
 	}
-	wait = m.settle(d, m.more)
-	m.more, m.posted = cost{held: m.more.held}, now
-	return wait
+	return m.settle(d, more)
 }
 
 func (m *meter) end() {
 	m.rest()
-	m.settle(closing, m.more)
+	m.mu.Lock()
+	more := m.more
+	m.mu.Unlock()
+	m.settle(closing, more)
 }
