@@ -71,15 +71,19 @@ func release(version int) kvledger.App[op] {
 		sums.Set(c, keys+1, count+1)
 		return nil
 	}
-	if version > 0 {
-		a.Previous, a.Migrate = release(version-1), func(c *kvledger.Context) error {
-			for key, sum := range sums.All(c) {
-				sums.Set(c, key, sum+1)
-			}
-			return nil
-		}
+	if version == 0 {
+		return a
 	}
-	return a
+	// kvledger refuses a Migrate that looks like a copy of the one before, unless Next has made the version.
+	next := release(version - 1).Next()
+	next.Execute = a.Execute
+	next.Migrate = func(c *kvledger.Context) error {
+		for key, sum := range sums.All(c) {
+			sums.Set(c, key, sum+uint64(version))
+		}
+		return nil
+	}
+	return next
 }
 
 func faulty(version int, height chain.BlockNo) spec.Ledger[kvledger.State, kvledger.Tx] {
