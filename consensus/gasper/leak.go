@@ -18,8 +18,9 @@ const (
 
 	steadyQuotientMax = 1 << 20 // up to which every epoch leaks
 
-	// From this version of the rules on, only one in slowLeakStride epochs leaks. Another default quotient
-	// would do the same, but would rename the protocol, whose name is in signatures and store keys.
+	// From this version of the rules on, only one in slowLeakStride epochs leaks. A larger default for the
+	// inactivity penalty quotient would do the same, but would rename the protocol, whose name is in
+	// signatures and store keys.
 	slowLeakFrom   = 3
 	slowLeakStride = 256
 )
