@@ -47,7 +47,7 @@ func TestMarshalRefusesWhatWouldNotComeBack(t *testing.T) {
 func TestMarshalRoundTripsAtTheLimits(t *testing.T) {
 	for _, v := range []any{
 		make([]uint16, 1<<16), make([]byte, 1<<17), linkedList(16), "é", new(big.Int).SetUint64(1<<64 - 1),
-		time.Unix(5, 0), time.Time{}, map[[2]byte]struct{}{{1}: {}, {2}: {}},
+		time.Unix(5, 0).UTC(), time.Time{}, map[[2]byte]struct{}{{1}: {}, {2}: {}},
 	} {
 		raw, err := chain.Marshal(v)
 		require.NoError(t, err)

@@ -53,13 +53,6 @@ func (p *program) usesOnlyInstant(t ast.Expr, seen map[ast.Expr]bool) bool {
 	return false
 }
 
-// checkDecoding looks at chain.Unmarshal, which unlike a table returns local times.
-func (c *checker) checkDecoding(call *ast.CallExpr) {
-	if c.name(call.Fun) == synod+"/chain.Unmarshal" && len(fieldsHolding(c.typeOf(call.Args[len(call.Args)-1]), "time.Time")) > 0 {
-		c.report(call, "chain.Unmarshal of a time", "uses this machine's time zone: store Unix times")
-	}
-}
-
 func bodyOf(function ast.Node) *ast.BlockStmt {
 	if declared, ok := function.(*ast.FuncDecl); ok {
 		return declared.Body

@@ -53,16 +53,22 @@ func (c Codec) Unmarshal(b []byte, v any) error { return c.unmarshal(b, v, false
 
 // UnmarshalStored is like Unmarshal, but b may lack the fields that have the tag `synod:"added"`. A value
 // with such a field has two encodings, so never use this for bytes that are signed or hashed.
+// It also applies [DropLocalZone], which Unmarshal must not: kvledger's Rules 0 replay with local times.
 func (c Codec) UnmarshalStored(b []byte, v any) error { return c.unmarshal(b, v, true) }
 
-func (c Codec) unmarshal(b []byte, v any, mayLackAdded bool) error {
+func (c Codec) unmarshal(b []byte, v any, stored bool) error {
 	target := reflect.ValueOf(v)
 	if target.Kind() != reflect.Pointer || target.IsNil() {
 		panic("chain: Unmarshal needs a pointer")
 	}
 	fresh := reflect.New(target.Type().Elem())
-	if err := c.decode(b, fresh.Interface(), mayLackAdded); err != nil {
+	if err := c.decode(b, fresh.Interface(), stored); err != nil {
 		return err
+	}
+	if stored {
+		if err := DropLocalZone(fresh.Elem()); err != nil {
+			return err
+		}
 	}
 	target.Elem().Set(fresh.Elem())
 	return nil

@@ -4,7 +4,7 @@
 //
 // # Concurrency
 //
-// The package has no state.
+// All functions are safe for concurrent use.
 //
 // # Errors
 //

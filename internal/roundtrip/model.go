@@ -47,6 +47,16 @@ func FieldOf(t reflect.Type, i int) Field {
 	return f
 }
 
+// StoredFields returns the fields of a struct type that are encoded or flattened.
+func StoredFields(t reflect.Type) (stored []Field) {
+	for i := range t.NumField() {
+		if f := FieldOf(t, i); f.Role == Encoded || f.Role == Flattened {
+			stored = append(stored, f)
+		}
+	}
+	return stored
+}
+
 // Target returns the field's type, or the type that it points to.
 func (f Field) Target() reflect.Type {
 	if f.Type.Kind() == reflect.Pointer {

@@ -20,7 +20,6 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -76,12 +75,6 @@ func abbreviation(s string) int64 {
 func parsedOffset(s string) int64 {
 	t, _ := time.Parse(time.RFC3339, s) // want time zone
 	return t.AddDate(0, 6, 0).Unix()
-}
-
-func decodesTime(raw []byte) int {
-	var x struct{ Due []time.Time }
-	chain.Unmarshal(raw, &x) // want time zone
-	return x.Due[0].Day()
 }
 
 func race(a, b chan int) {

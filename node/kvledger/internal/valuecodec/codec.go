@@ -1,11 +1,9 @@
 package valuecodec
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
-	"time"
 
 	"github.com/synodkit/synod/internal/roundtrip"
 )
@@ -32,7 +30,7 @@ func Unmarshal(b []byte, v any) error {
 	if err := roundtrip.Tagged.Unmarshal(b, v); err != nil {
 		return err
 	}
-	return moveToUTC(reflect.ValueOf(v).Elem())
+	return roundtrip.MoveToUTC(reflect.ValueOf(v).Elem())
 }
 
 // checkPointers returns an error if a pointer is nil in only one of two values.
@@ -55,7 +53,7 @@ func checkPointers(written, read reflect.Value) error {
 	case reflect.Map:
 		return checkMapPointers(written, read)
 	case reflect.Struct:
-		for _, f := range storedFields(read.Type()) {
+		for _, f := range roundtrip.StoredFields(read.Type()) {
 			if err := checkPointers(written.FieldByIndex(f.Index), read.FieldByIndex(f.Index)); err != nil {
 				return fmt.Errorf("field %s: %w", f.Name, err)
 			}
@@ -73,85 +71,10 @@ func checkMapPointers(written, read reflect.Value) error {
 	return nil
 }
 
-// moveToUTC changes each time in a value that has just been decoded, and so shares no memory.
-func moveToUTC(v reflect.Value) error {
-	if !v.IsValid() || isFlat(v.Type()) {
-		return nil
-	}
-	if v.Type() == reflect.TypeFor[time.Time]() && v.CanSet() {
-		v.Set(reflect.ValueOf(v.Interface().(time.Time).UTC()))
-		return nil
-	}
-	if v.Kind() == reflect.Struct && hasOnlyFlatFields(v) { // saves reading its tags and methods
-		return nil
-	}
-	ownCodec := roundtrip.Decoders(v.Type()) != 0
-	switch kind := v.Kind(); {
-	case kind == reflect.Struct:
-		for _, f := range storedFields(v.Type()) {
-			if ownCodec && !f.Anonymous { // an embedded time lends its codec to the struct
-				continue
-			}
-			if err := moveToUTC(v.FieldByIndex(f.Index)); err != nil {
-				return err
-			}
-		}
-	case ownCodec:
-	case kind == reflect.Pointer:
-		return moveToUTC(v.Elem())
-	case kind == reflect.Slice, kind == reflect.Array:
-		for i := range v.Len() {
-			if err := moveToUTC(v.Index(i)); err != nil {
-				return err
-			}
-		}
-	case kind == reflect.Map && v.Len() > 0:
-		return moveMapToUTC(v)
-	}
-	return nil
-}
-
-func moveMapToUTC(v reflect.Value) error {
-	moved := reflect.MakeMapWithSize(v.Type(), v.Len())
-	key := reflect.New(v.Type().Key()).Elem()
-	value := reflect.New(v.Type().Elem()).Elem()
-	for pairs := v.MapRange(); pairs.Next(); {
-		key.SetIterKey(pairs)
-		value.SetIterValue(pairs)
-		if err := cmp.Or(moveToUTC(key), moveToUTC(value)); err != nil {
-			return err
-		}
-		moved.SetMapIndex(key, value)
-	}
-	if moved.Len() != v.Len() {
-		return fmt.Errorf("two keys of a %v differ only in their time zone", v.Type())
-	}
-	v.Set(moved)
-	return nil
-}
-
 // isFlat reports whether a type is a number, a boolean, a string or a list of those.
 func isFlat(t reflect.Type) bool {
 	if t.Kind() == reflect.Slice || t.Kind() == reflect.Array {
 		t = t.Elem()
 	}
 	return t.Kind() <= reflect.Float64 || t.Kind() == reflect.String
-}
-
-func hasOnlyFlatFields(v reflect.Value) bool {
-	for i := range v.NumField() {
-		if !isFlat(v.Field(i).Type()) {
-			return false
-		}
-	}
-	return true
-}
-
-func storedFields(t reflect.Type) (stored []roundtrip.Field) {
-	for i := range t.NumField() {
-		if f := roundtrip.FieldOf(t, i); f.Role == roundtrip.Encoded || f.Role == roundtrip.Flattened {
-			stored = append(stored, f)
-		}
-	}
-	return stored
 }

@@ -1,0 +1,39 @@
+package chain_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+)
+
+// A ledger that asks a local time for its day would fork between machines.
+func TestUnmarshalGivesNoTimeTheLocalZone(t *testing.T) {
+	type stamp struct{ time.Time }
+	type record struct {
+		Next   *record
+		At     time.Time
+		Until  *time.Time
+		ByTime map[time.Time][]time.Time
+		Stamps [3]stamp // which store their offset
+	}
+	in := func(at time.Time, stamps [3]stamp) record {
+		inner := record{At: at, ByTime: map[time.Time][]time.Time{at: {at}}}
+		return record{Next: &inner, Until: &at, ByTime: inner.ByTime, Stamps: stamps}
+	}
+	local := time.Unix(1e9, 0)
+	_, offset := local.Zone()
+	fixed, east := local.In(time.FixedZone("", offset)), local.In(time.FixedZone("", offset+3600))
+
+	raw, err := chain.Marshal(in(local, [3]stamp{{local}, {east}, {local.UTC()}}))
+	require.NoError(t, err)
+	var got record
+	require.NoError(t, chain.Unmarshal(raw, &got))
+	require.Equal(t, in(local.UTC(), [3]stamp{{fixed}, {east}, {local.UTC()}}), got)
+
+	again, err := chain.Marshal(got)
+	require.NoError(t, err)
+	require.Equal(t, raw, again, "hashes and signatures cover these bytes")
+}
