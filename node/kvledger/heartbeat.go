@@ -41,6 +41,9 @@ func (c *Context) LastSeen(validator sign.PublicKey) time.Time {
 	if !found {
 		return time.Time{}
 	}
+	if c.draft.head.Time >= at+c.draft.heartbeat {
+		c.readDueHeartbeat = true
+	}
 	return time.Unix(at, 0).UTC()
 }
 

@@ -13,8 +13,8 @@ type Simulation struct {
 	Work    int64  `json:"work"`
 	Space   int    `json:"space"`
 
-	// Current says that the state is under a minute old, and that the node has no pending transaction of the
-	// sender. Otherwise a failure foretells nothing: the transaction may need one of those, or a later time.
+	// Current says that the state is under a minute old, that the node has no pending transaction of the sender,
+	// and that the ledger does not call the outcome provisional. Otherwise a failure foretells nothing.
 	Current bool `json:"current,omitempty"`
 }
 

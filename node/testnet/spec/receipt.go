@@ -27,4 +27,7 @@ type Simulation struct {
 	Receipt Receipt
 	Work    int64 // of the execution, in the ledger's units
 	Space   int   // the transaction's share of a block
+
+	// Provisional says that the outcome may well differ in the next block, so that a wallet sends despite a failure.
+	Provisional bool
 }
