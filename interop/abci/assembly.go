@@ -58,7 +58,7 @@ func assemble(c Config, g *blocks.Genesis) *Node {
 		health: health.NewMonitor(),
 	}
 	n.monitor.health.Report(context.Background(), awaitingApplication())
-	n.guard = &storeGuard{config: config, identity: n.identity, view: n.view, monitor: n.monitor}
+	n.guard = &storeGuard{config: config, identity: n.identity, view: n.view}
 	n.rpcServer = n.newRPCServer()
 	return n
 }

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/store"
 )
 
@@ -99,45 +100,44 @@ func TestKeysOfCometBFT040StopNoChain(t *testing.T) {
 	}
 }
 
-func TestGenesisAuthorityNeedsItsOption(t *testing.T) {
+func TestOnlyAStoredChainIgnoresTheGenesisAuthority(t *testing.T) {
 	c := newCluster(t, tendermint.Protocol(), 1)
 	c.editGenesis(`"synchrony":{"precision":"505000000","message_delay":"15000000000"},`, "")
-	start := func(option bool, st store.Store) (*testNode, *comet040) {
-		c.base.GenesisAuthority = option
-		app := new(comet040)
-		return c.startOn(0, serveRaw(t, app.serve), st), app
-	}
-	run := func(option bool, st store.Store, want string) *testNode {
+	plain := c.base.Genesis
+	run := func(st store.Store, want string) *testNode { // each application is empty, so it gets a replay
 		t.Helper()
-		n, app := start(option, st)
+		app := new(comet040)
+		n := c.startOn(0, serveRaw(t, app.serve), st)
+		defer n.stop()
 		n.reach(2)
 		require.Equal(t, want, *app.authority.Load())
-		if n.genesis.Authority != want {
-			warning := n.awaitKind(authorityKind)
-			require.Contains(t, warning.Cause, "--genesis-authority")
-			require.Contains(t, warning.Remedy, "new chain ID")
-		}
-		n.stop()
-		require.Equal(t, n.genesis.Authority != want, n.monitor.checkAuthority().Warning)
+		require.Empty(t, n.genesis.UnknownParams)
 		return n
 	}
+	served := func(n *testNode) []byte {
+		genesis, err := n.genesis.Show()
+		require.NoError(t, err)
+		return genesis
+	}
 	without, with := store.NewMemory(), store.NewMemory()
-	run(true, without, "")
+	require.Zero(t, run(without, "").monitor.checkAuthority()) // v0.8.0 wrote the same store if it ignored an authority
 
 	c.editGenesis(`"block":`, `"authority":{"authority":"`+testAuthority+`"},"block":`)
-	plain := run(false, without, "") // the chain is the one of a genesis without an authority
-	require.Empty(t, plain.genesis.UnknownParams)
-	n, _ := start(true, without)
-	require.ErrorContains(t, n.failure(), "began without --genesis-authority")
-	n.stop()
+	older := run(without, "")
+	warning := older.monitor.checkAuthority()
+	require.True(t, warning.Warning)
+	require.Contains(t, warning.Cause, testAuthority)
 
-	require.NotEqual(t, plain.genesis.Hash, run(true, with, testAuthority).genesis.Hash)
-	n, _ = start(false, with)
-	require.ErrorContains(t, n.failure(), "began with --genesis-authority")
-	n.stop()
+	newer := run(with, testAuthority)
+	require.Zero(t, newer.monitor.checkAuthority())
+	plainHash := older.genesis.Hash
+	require.Equal(t, blocks.Digest([][]byte{plainHash[:], []byte(testAuthority)}), newer.genesis.Hash, "as with the option of v0.8.0")
 
-	var err error
-	c.base.Genesis, err = plain.genesis.Show()
-	require.NoError(t, err)
-	run(true, with, testAuthority) // a replay from the genesis that the RPC serves
+	c.base.Genesis = served(newer)
+	run(with, testAuthority)
+	c.base.Genesis = served(older)
+	require.Equal(t, plainHash, run(store.NewMemory(), "").genesis.Hash, "a new node gets the chain of its source")
+
+	c.base.Genesis = plain
+	require.ErrorIs(t, c.startOn(0, serveRaw(t, new(comet040).serve), with).failure(), ErrConfig)
 }

@@ -35,6 +35,7 @@ func TestInvalidConfigIsRefused(t *testing.T) {
 		{"EmptyInterval -1ns", func(c *Config) { c.EmptyInterval = -1 }},
 		{"CommitWait is -1ns", func(c *Config) { c.CommitWait = -1 }},
 		{"CommitWait is 2h", func(c *Config) { c.CommitWait = 2 * time.Hour }},
+		{"TrustPeriod is -1ns", func(c *Config) { c.TrustPeriod = -1 }},
 		{"PublicUploadBytesPerSecond is -1", func(c *Config) { c.PublicUploadBytesPerSecond = -1 }},
 		{"GenerationFile", func(c *Config) { c.GenerationFile = filepath.Join(t.TempDir(), "missing", "file") }},
 		{"want tcp://HOST:PORT", func(c *Config) { c.App = "tcp://127.0.0.1" }},

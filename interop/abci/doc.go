@@ -22,8 +22,8 @@
 //
 // # Errors
 //
-// [New] returns [ErrConfig] or [ErrUnsupported]. [Node.Run] may also end with [ErrApplication],
-// [ErrValidatorUpdate] or an error of the store or of package host, such as host.ErrDiverged.
+// [New] returns [ErrConfig], [ErrUnsupported] or an error of the store. [Node.Run] may also end with
+// [ErrApplication], [ErrValidatorUpdate] or an error of package host, such as host.ErrDiverged.
 //
 // # Limits
 //

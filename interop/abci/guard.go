@@ -19,7 +19,6 @@ type storeGuard struct {
 	config   *Config
 	identity *storeIdentity
 	view     *blockstore.View
-	monitor  *monitor
 }
 
 // open refuses a store that is older than Config.GenerationFile says, unless Config.VoteFrom lies
@@ -32,9 +31,6 @@ func (g *storeGuard) open(ctx context.Context) (*process.Guard, error) {
 	c := process.GuardConfig{
 		File: g.config.GenerationFile, Store: g.config.Store, Key: process.ValidatorKey(g.config.Key.Public()),
 		Due: g.mayVote, // a full node may start from any copy
-		Report: func(ctx context.Context, err error) {
-			g.monitor.publish(ctx, process.UnguardedKind, process.Unguarded(err))
-		},
 	}
 	guard, stale := process.OpenGuard(ctx, c)
 	if !errors.Is(stale, process.ErrStale) {

@@ -2,6 +2,7 @@ package abci
 
 import (
 	"net/http"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -89,4 +90,19 @@ func TestAFullNodeStartsFromAnOlderCopy(t *testing.T) {
 	n.stop()
 	handler := c.startOn(1, serveApp(t, &journal{}), older).Handler()
 	require.Eventually(t, func() bool { return answerOf(handler, "/ready").Code == http.StatusOK }, patience, 20*time.Millisecond)
+}
+
+func TestOnlyAValidatorNeedsAWritableGenerationFile(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 1)
+	c.base.GenerationFile = filepath.Join(t.TempDir(), "generation")
+	obstacle := c.base.GenerationFile + ".tmp" // permissions would not stop root
+	require.NoError(t, os.Mkdir(obstacle, 0o700))
+	c.start(1, &journal{}).reach(0)
+
+	validator := c.start(0, &journal{})
+	require.ErrorContains(t, validator.await(func(Status) bool { return true }), "--generation-file")
+	validator.stop()
+	require.NoError(t, os.Remove(obstacle))
+	c.startOn(0, serveApp(t, &journal{}), validator.config.Store).reach(1)
 }

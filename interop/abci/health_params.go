@@ -12,13 +12,14 @@ const authorityKind health.Kind = "ignored_authority"
 
 // checkAuthority returns a warning if the application does not get the authority of the genesis.
 func (m *monitor) checkAuthority() health.Condition {
-	if m.genesis.SentAuthority(m.config.GenesisAuthority) == m.genesis.Authority {
+	if m.genesis.IgnoredAuthority == "" {
 		return health.Condition{}
 	}
 	return health.Condition{
 		Kind: authorityKind, Warning: true,
-		Cause:  fmt.Sprintf("the genesis sets the authority %.300q, which the application gets only with %s", m.genesis.Authority, authorityOption),
-		Remedy: "set the authority by a change of parameters and delete it from the genesis, or start over with that option; " + startOver,
+		Cause: fmt.Sprintf("the genesis sets the authority %.300q, but the stored chain began without it", m.genesis.IgnoredAuthority),
+		Remedy: "delete it from every copy of the genesis, or a node with a new store will be on another chain; " +
+			"set the authority by a change of parameters",
 	}
 }
 

@@ -24,12 +24,12 @@ func TestConfigTOMLApplies(t *testing.T) {
 		genesis_file = "config/moved.json"
 		rpc.laddr = "tcp://127.0.0.1:%d"
 		p2p.laddr = "tcp://localhost:%d"
-		filter_peers = true
+		p2p.recv_rate = 7
 		statesync.enable = true`, m.socket, port, port+1)
 	require.NoError(t, os.WriteFile(file("config.toml"), config, 0o600))
 	node := spawn(t, "synod-abci", "start", "--home", m.home)
 	node.expect(fmt.Sprintf("rpc=http://127.0.0.1:%d p2p=/ip4/127.0.0.1/tcp/%d/", port, port+1))
-	node.expect("filter_peers.*condition=ignored_settings")
+	node.expect("recv_rate.*condition=ignored_settings")
 	node.expect("state sync waits")
 	rollback := []string{"rollback", "--home", m.home, "--binary", "unused"}
 	spawn(t, "synod-abci", rollback...).expect("the node must be stopped")
@@ -44,7 +44,7 @@ func TestConfigTOMLApplies(t *testing.T) {
 	spawn(t, "synod-abci", "start", "--home", m.home).expect("config.toml:7: ")
 }
 
-func TestReleasedHomeIgnoresConfigTOML(t *testing.T) {
+func TestReleasedHomeKeepsItsKey(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	require.NoError(t, spawn(t, "synod-abci", "init", "--home", root).Wait())
@@ -53,5 +53,5 @@ func TestReleasedHomeIgnoresConfigTOML(t *testing.T) {
 	config := "priv_validator_key_file = 'other.json'\nstatesync.enable = true"
 	require.NoError(t, os.WriteFile(filepath.Join(m.home, "config", "config.toml"), []byte(config), 0o600))
 	node := spawn(t, "synod-abci", "start", "--home", m.home, "--app", m.socket, "--rpc", "127.0.0.1:0", "--listen", "/ip4/127.0.0.1/tcp/0")
-	node.expect("(?s)ignoring config/config.toml.*committed")
+	node.expect("(?s)ignoring the files and addresses in config/config.toml.*committed")
 }

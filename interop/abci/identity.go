@@ -5,32 +5,11 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/store"
 )
-
-const (
-	authorityOption = "--genesis-authority (Config.GenesisAuthority)"
-
-	// A header's signature names only the chain ID, so the old and the new one of a height would be evidence.
-	startOver = "to start over, empty the application, and delete the store, the generation file and synod-abci's config/synod.started; " +
-		"if this node has a block, all nodes must start over with a new chain ID, or the validators can be punished for signing twice"
-)
-
-// check refuses a store of another format, protocol or chain.
-func (i *storeIdentity) check(stored string) error {
-	switch stored {
-	case i.text():
-		return nil
-	case i.textOf(i.genesis.ChainHash(true)):
-		return fmt.Errorf("%w: the stored chain began with %s, which this node lacks; %s", ErrConfig, authorityOption, startOver)
-	case i.textOf(i.genesis.ChainHash(false)):
-		return fmt.Errorf("%w: the stored chain began without %s; remove that option, and set the authority by a change of parameters; %s",
-			ErrConfig, authorityOption, startOver)
-	}
-	return fmt.Errorf("%w: the store has %s; this node has %s", ErrConfig, stored, i.text())
-}
 
 // storeIdentity binds a store to its format, protocol and chain.
 type storeIdentity struct {
@@ -40,11 +19,35 @@ type storeIdentity struct {
 }
 
 // text returns the identity of this node's store.
-func (i *storeIdentity) text() string { return i.textOf(i.genesis.Hash) }
+func (i *storeIdentity) text() string { return identityOf(i.config.Protocol, i.genesis.Hash) }
 
-func (i *storeIdentity) textOf(genesis chain.Hash) string {
-	name, _ := i.config.Protocol.Describe()
+func identityOf(p host.Protocol, genesis chain.Hash) string {
+	name, _ := p.Describe()
 	return fmt.Sprintf("format %d, protocol %s, genesis %v", blockstore.FormatVersion, name, genesis)
+}
+
+// storedGenesis returns g without its authority if the stored chain began so, which v0.8.0 was the last
+// release to allow. Such a chain must keep its hash, and must be replayed as it began.
+func storedGenesis(c *Config, g blocks.Genesis) (blocks.Genesis, error) {
+	if g.Authority == "" {
+		return g, nil
+	}
+	stored, err := c.Store.Get([]byte(blockstore.IdentityKey))
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
+		return g, err
+	}
+	if without := g.WithoutAuthority(); string(stored) == identityOf(c.Protocol, without.Hash) {
+		return without, nil
+	}
+	return g, nil
+}
+
+// check refuses a store of another format, protocol or chain.
+func (i *storeIdentity) check(stored string) error {
+	if stored != i.text() {
+		return fmt.Errorf("%w: the store has %s; this node has %s", ErrConfig, stored, i.text())
+	}
+	return nil
 }
 
 // loadTip returns the stored state, or the genesis state and false.

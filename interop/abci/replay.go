@@ -57,7 +57,7 @@ func (x *executor) initChain(ctx context.Context, tip blocks.State, stored bool)
 			return before, err
 		}
 	}
-	r, err := x.app.InitChain(&x.genesis.Request, x.genesis.SentAuthority(x.config.GenesisAuthority))
+	r, err := x.app.InitChain(&x.genesis.Request, x.genesis.Authority)
 	if err != nil {
 		return before, err
 	}

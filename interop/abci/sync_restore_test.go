@@ -5,13 +5,16 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"testing"
+	"time"
 
 	comet "github.com/cometbft/cometbft/abci/types"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
@@ -52,6 +55,38 @@ func TestStateSyncNeedsSomebodyToTrust(t *testing.T) {
 	n := unstarted(t)
 	require.ErrorContains(t, n.syncer.chooseTrust(blocks.State{}), "state sync needs Trust")
 	require.NoError(t, n.syncer.chooseTrust(n.genesis.State))
+}
+
+func TestStateSyncAfterTheTrustPeriodNeedsTrust(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 1)
+	founded := regexp.MustCompile(`"genesis_time":"[^"]*"`).FindString(string(c.base.Genesis))
+	c.editGenesis(founded, fmt.Sprintf(`"genesis_time":%q`, time.Now().Add(-8*24*time.Hour).UTC().Format(time.RFC3339)))
+	source := c.start(0, &journal{})
+	source.reach(7)
+	follower := c.start(1, &journal{})
+	follower.reach(2)
+	follower.stop()
+	restores := func(i int, st store.Store) error {
+		app := &journal{}
+		n := c.startOn(i, serveApp(t, app), st)
+		defer n.stop()
+		err := n.await(func(Status) bool { return true })
+		require.Equal(t, err == nil, app.restored.Load() > 0)
+		return err
+	}
+
+	c.base.StateSync = true
+	late := restores(2, store.NewMemory())
+	require.ErrorIs(t, late, ErrConfig)
+	require.ErrorContains(t, late, "is 168h0m0s; state sync needs Trust (--trust)")
+	require.NoError(t, restores(1, follower.config.Store), "its last block is recent")
+
+	c.base.TrustPeriod = 9 * 24 * time.Hour
+	require.NoError(t, restores(3, store.NewMemory()))
+
+	c.base.TrustPeriod, c.base.Trust = 0, []sign.PublicKey{testKey(0).Public()}
+	require.NoError(t, restores(4, store.NewMemory()))
 }
 
 func TestAlteredProofOfAStateIsRefused(t *testing.T) {

@@ -106,12 +106,16 @@ func TestShortTimeoutIsReported(t *testing.T) {
 		"rare empty blocks":   {Config{EmptyInterval: time.Hour}, ""},
 		"both":                {Config{Timeout: 10 * s, Interval: 5 * s, EnforceInterval: true, EmptyInterval: time.Hour}, ""},
 		"timeout_propose":     {Config{Timeout: 9 * s, Interval: 5 * s, EnforceInterval: true}, "is 9s, want at least twice the 5s of Interval"},
-		"skip_timeout_commit": {Config{Timeout: 3 * s, CommitWait: 5 * s}, "is 3s, want at least twice the 5s of CommitWait"},
+		"skip_timeout_commit": {Config{Timeout: 3 * s, CommitWait: 5 * s}, "is 3s, want at least 10s for the 5s of CommitWait"},
+		"a long wait":         {Config{CommitWait: 5 * s}, ""},
+		"a long pause":        {Config{Interval: 5 * s, EnforceInterval: true}, ""},
 		"a pipeline":          {Config{Protocol: jolteon.Protocol(), EmptyInterval: 5 * s}, "is 2s, want at least twice the 5s of EmptyInterval"},
 		"a keyed pipeline":    {Config{Protocol: icc.Protocol()}, ""},
-		"a lottery":           {Config{Protocol: algorand.Protocol()}, "is 2s, want at least four times the 1s of CommitWait"},
+		"a lottery":           {Config{Protocol: algorand.Protocol()}, ""},
+		"a hasty lottery":     {Config{Protocol: algorand.Protocol(), Timeout: 2 * s}, "is 2s, want at least 4s for the 1s of CommitWait"},
+		"a capped lottery":    {Config{Protocol: algorand.Protocol(), TimeoutMax: 3 * s}, "is 3s, want at least 4s"},
 		"a patient lottery":   {Config{Protocol: algorand.Protocol(), Timeout: 4 * s}, ""},
-		"a paced lottery":     {Config{Protocol: algorand.Protocol(), Interval: 5 * s, EnforceInterval: true}, "twice the 5s of Interval"},
+		"a paced lottery":     {Config{Protocol: algorand.Protocol(), Timeout: 4 * s, Interval: 5 * s, EnforceInterval: true}, "twice the 5s of Interval"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, tendermint.Protocol(), 1)

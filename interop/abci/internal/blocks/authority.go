@@ -22,19 +22,16 @@ func authorityIn(genesis []byte) string {
 	return doc.Params.Authority.Authority
 }
 
-// ChainHash identifies the chain that the genesis begins with or without abci.Config.GenesisAuthority. These
-// are two chains, so that nodes which disagree about the option never execute each other's blocks.
-func (g Genesis) ChainHash(withAuthority bool) chain.Hash {
-	if !withAuthority || g.Authority == "" {
+// chainHash covers the authority, so that nodes which disagree about it never execute each other's blocks.
+func (g Genesis) chainHash() chain.Hash {
+	if g.Authority == "" {
 		return g.plainHash
 	}
 	return Digest([][]byte{g.plainHash[:], []byte(g.Authority)})
 }
 
-// SentAuthority returns the authority for InitChain, or "". It takes abci.Config.GenesisAuthority.
-func (g Genesis) SentAuthority(withAuthority bool) string {
-	if !withAuthority {
-		return ""
-	}
-	return g.Authority
+// WithoutAuthority returns the genesis of the chain that the same file begins if its authority is ignored.
+func (g Genesis) WithoutAuthority() Genesis {
+	g.IgnoredAuthority, g.Authority, g.Hash = g.Authority, "", g.plainHash
+	return g
 }

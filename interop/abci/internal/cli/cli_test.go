@@ -130,8 +130,8 @@ func TestWarningsSayWhyASettingIsIgnored(t *testing.T) {
 		require.Contains(t, log, cause)
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(home.home, genesisFile), []byte(`{}`), 0o600))
-	_, log := home.with(t, "mempool.size = 7")
-	require.Contains(t, log, "not in the Cosmos SDK's format; use --all-settings")
+	_, log := home.with(t, "rpc.laddr = 'tcp://0.0.0.0:7'")
+	require.Contains(t, log, "not in the Cosmos SDK's format; use flags")
 }
 
 func TestSyntaxErrorNamesItsLine(t *testing.T) {

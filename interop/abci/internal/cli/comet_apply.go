@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/synodkit/synod/interop/abci/internal/pace"
 	"github.com/synodkit/synod/node/health"
 )
 
@@ -24,16 +25,19 @@ const (
 	cometProposeTimeout = 3 * time.Second // its default, which applications may use up in PrepareProposal
 )
 
-// applyComet applies each key of cometFile that is not at its default, or else warns of it. The pace
-// applies at its default too, since applications count blocks.
-func (o *startOptions) applyComet(sdkHome bool, given func(flag string) bool) {
-	values, err := readCometValues(filepath.Join(o.home, cometFile))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // in an SDK home, readCometConfig has refused it
-		o.log.Warn("cannot read "+cometFile, "error", err)
+// applyComet applies each key of cometFile that is not at its default, or else refuses it or warns of it.
+// The pace applies at its default too, since applications count blocks.
+func (o *startOptions) applyComet(sdkHome bool, given func(flag string) bool) error {
+	path := filepath.Join(o.home, cometFile)
+	values, err := readCometValues(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
-	applies := o.allSettings || sdkHome && !startedByOlderRelease(o.home)
+	if err != nil { // the file may ask for a protection
+		return fmt.Errorf("%s: %w", path, err)
+	}
 	keys := keysFor(values)
-	if _, stated := values[paceKey]; applies && err == nil && !stated {
+	if _, stated := values[paceKey]; !stated {
 		values[paceKey] = keys[paceKey].defaultValue
 	}
 	if given("interval") {
@@ -43,6 +47,7 @@ func (o *startOptions) applyComet(sdkHome bool, given func(flag string) bool) {
 	if given("timeout") {
 		delete(values, "consensus.timeout_propose")
 	}
+	var refusals []error
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		key, known := keys[name]
 		var ignored error
@@ -54,14 +59,14 @@ func (o *startOptions) applyComet(sdkHome bool, given func(flag string) bool) {
 			ignored = errors.New(cmp.Or(key.advice, "it has no counterpart"))
 		case key.treatment == "basic":
 			ignored = checkBasic(name, values[name], sdkHome)
-		case applies:
-			ignored = o.applyKey(name, values)
-		case !sdkHome && name != paceKey:
-			ignored = errors.New("the genesis is not in the Cosmos SDK's format; use --all-settings")
-		case name == paceKey:
-			ignored = fmt.Errorf("this node keeps the pace of v0.3.0; start all validators with --interval %s or --all-settings", values[name])
+		case key.treatment == "refused":
+			if err := o.refuse(name, key); err != nil {
+				refusals = append(refusals, err)
+				continue
+			}
+			ignored = errors.New(key.advice)
 		default:
-			ignored = errors.New("this node keeps the settings of v0.3.0; use --all-settings")
+			ignored = o.applyKey(name, values)
 		}
 		if ignored == nil {
 			continue
@@ -71,6 +76,7 @@ func (o *startOptions) applyComet(sdkHome bool, given func(flag string) bool) {
 			o.unprotected = append(o.unprotected, name)
 		}
 	}
+	return errors.Join(refusals...)
 }
 
 // checkBasic returns why loadCometConfig leaves out a value, or nil.
@@ -97,6 +103,8 @@ func (o *startOptions) applyKey(name string, values cometValues) error {
 		return o.applyPace(values)
 	case "consensus.timeout_propose":
 		return setDuration(&c.Timeout, value)
+	case "statesync.trust_period":
+		return setDuration(&c.TrustPeriod, value)
 	case "mempool.size":
 		return setCount(&c.Mempool.TxsMax, value, math.MaxInt)
 	case "mempool.max_txs_bytes":
@@ -145,7 +153,8 @@ func (o *startOptions) applyPace(values cometValues) error {
 	c.Interval = min(pause, c.EmptyInterval)
 	if c.Interval == pause { // no flag has sped the chain up
 		c.EnforceInterval = !skip
-		c.Timeout = cmp.Or(c.Timeout, max(cometProposeTimeout, 2*pause)) // see abci.Config.EnforceInterval
+		forCommit := pace.AtMost(pace.CommitTimeout(c.Protocol, c.CommitWait), c.TimeoutMax)
+		c.Timeout = cmp.Or(c.Timeout, max(cometProposeTimeout, 2*pause, forCommit)) // see abci.Config.EnforceInterval
 	}
 	return nil
 }

@@ -20,6 +20,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/algorand"
+	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci"
 	"github.com/synodkit/synod/registry"
 )
 
@@ -27,6 +30,14 @@ func sdkHome(t *testing.T) startOptions {
 	o := startOptions{home: t.TempDir()}
 	require.NoError(t, createFile(filepath.Join(o.home, genesisFile), []byte(`{"consensus": {}}`)))
 	return o
+}
+
+func (o startOptions) createStore(t *testing.T) {
+	o.config.Key = sign.KeyFromSeed([32]byte{1})
+	require.NoError(t, registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+		_, err := o.openStore(s)
+		return err
+	}))
 }
 
 // with returns the options after reading a config.toml, and the log.
@@ -43,7 +54,7 @@ func TestEveryKeyAppliesOrWarns(t *testing.T) {
 	home := sdkHome(t)
 	plain, _ := home.with(t, "")
 	for name, key := range cometKeys() {
-		if key.treatment == "basic" || key.treatment == "holds" {
+		if key.treatment == "basic" || key.treatment == "holds" || key.treatment == "refused" {
 			continue
 		}
 		_, log := home.with(t, fmt.Sprintf("%s = %q", name, key.defaultValue))
@@ -52,7 +63,7 @@ func TestEveryKeyAppliesOrWarns(t *testing.T) {
 		other := "7"
 		if key.defaultValue == "true" || key.defaultValue == "false" {
 			other = fmt.Sprint(key.defaultValue == "false")
-		} else if strings.Contains(name, "timeout") {
+		} else if strings.Contains(name, "timeout") || strings.Contains(name, "period") {
 			other = "7s"
 		}
 		o, log := home.with(t, fmt.Sprintf("%s = %q", name, other))
@@ -78,35 +89,48 @@ func TestUnusableSettingsWarn(t *testing.T) {
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(home.home, genesisFile), []byte(`{}`), 0o600))
 	o, _ := home.with(t, "mempool.size = 7\npriv_validator_key_file = 'other'")
-	require.Equal(t, []string{"mempool.size", "priv_validator_key_file"}, o.unprotected)
+	require.Equal(t, []string{"priv_validator_key_file"}, o.unprotected)
+	require.Equal(t, 7, o.config.Mempool.TxsMax)
 }
 
-func TestOnlyANewNodeTakesThePace(t *testing.T) {
+func TestEveryHomeTakesThePace(t *testing.T) {
 	const config = "[consensus]\ntimeout_commit = '5s'"
 	home := sdkHome(t)
-	home.config.Key = sign.KeyFromSeed([32]byte{1})
-	expect := func(pace time.Duration, flags ...string) string {
+	expect := func(pace time.Duration, flags ...string) {
 		t.Helper()
 		o, log := home.with(t, config, flags...)
 		require.Equal(t, pace, o.config.Interval)
 		require.Equal(t, pace, o.config.EmptyInterval)
-		require.NoError(t, registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
-			_, err := o.openStore(s)
-			return err
-		}))
-		return log
+		require.NotContains(t, log, "WARN")
 	}
-	for range 2 {
-		require.Empty(t, expect(5*time.Second))
-	}
-	require.Empty(t, expect(0, "interval"))
+	expect(5 * time.Second)
+	expect(0, "interval")
 
-	require.NoError(t, os.Remove(filepath.Join(home.home, startedFile)))
-	for range 2 { // with only a store, and with the marker of v0.3.0
-		require.Contains(t, expect(0), "--interval 5s")
+	home.createStore(t) // with the marker that v0.3.0 wrote too
+	expect(5 * time.Second)
+	require.NoError(t, os.WriteFile(filepath.Join(home.home, genesisFile), []byte(`{}`), 0o600))
+	expect(5 * time.Second)
+}
+
+func TestDefaultTimeoutCoversTheCommitWait(t *testing.T) {
+	const s, skip = time.Second, "consensus.timeout_commit = '5s'\nconsensus.skip_timeout_commit = true"
+	for name, test := range map[string]struct {
+		flags  abci.Config
+		config string
+		want   time.Duration
+	}{
+		"skip_timeout_commit":  {abci.Config{Protocol: tendermint.Protocol()}, skip, 10 * s},
+		"--commit-wait":        {abci.Config{Protocol: tendermint.Protocol(), CommitWait: 2 * s}, "", 4 * s},
+		"a lottery":            {abci.Config{Protocol: algorand.Protocol()}, "", 4 * s},
+		"a lottery that skips": {abci.Config{Protocol: algorand.Protocol()}, skip, 20 * s},
+		"--timeout-max":        {abci.Config{Protocol: tendermint.Protocol(), TimeoutMax: 7 * s}, skip, 7 * s},
+		"timeout_propose":      {abci.Config{Protocol: tendermint.Protocol()}, skip + "\nconsensus.timeout_propose = '2s'", 2 * s},
+	} {
+		home := sdkHome(t)
+		home.config = test.flags
+		o, _ := home.with(t, test.config)
+		require.Equal(t, test.want, o.config.Timeout, name)
 	}
-	home.allSettings = true
-	require.Empty(t, expect(5*time.Second))
 }
 
 func TestDefaultTimesAreCometBFTs(t *testing.T) {

@@ -33,11 +33,11 @@ type cometConfig struct {
 	}
 	StateSync struct{ Enable bool }
 
-	ignored bool // the file exists, and does not apply
+	ignored bool // the file exists, and these keys do not apply
 }
 
-// loadCometConfig returns what applies to a node. The file is ignored beside a genesis in CometBFT's format:
-// b2de3a6 ran such homes without reading it, and they must keep their key and their loopback addresses.
+// loadCometConfig returns what applies to a node. These keys are ignored beside a genesis in CometBFT's format:
+// b2de3a6 ran such homes without reading them, and they must keep their key and their loopback addresses.
 func loadCometConfig(home string) (cometConfig, error) {
 	genesis := filepath.Join(home, genesisFile)
 	if _, err := os.Stat(filepath.Join(home, cometFile)); err == nil && isCometGenesis(genesis) {

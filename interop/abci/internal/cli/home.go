@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"encoding/base64"
 	"errors"
@@ -20,7 +19,6 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/textfile"
 	"github.com/synodkit/synod/interop/abci"
-	"github.com/synodkit/synod/store/pebble"
 )
 
 // The files of a node. The first two are CometBFT's.
@@ -31,18 +29,6 @@ const (
 	startedFile  = "config/synod.started"
 	storeDir     = "data/synod"
 )
-
-// allSettingsLine is in the startedFile of a node that first ran on a later release than v0.3.0.
-const allSettingsLine = "The pace and limits of config.toml apply."
-
-// startedByOlderRelease reports whether a node has run without the pace and limits of cometFile.
-func startedByOlderRelease(home string) bool {
-	if text, err := os.ReadFile(filepath.Join(home, startedFile)); err == nil {
-		return !bytes.Contains(text, []byte(allSettingsLine))
-	}
-	exists, _ := pebble.Exists(filepath.Join(home, storeDir)) // openStore reports an error
-	return exists
-}
 
 // generationFile has the start of the key in its name, so that a node's next key does not inherit it.
 func generationFile(home string, key sign.PublicKey) string {
