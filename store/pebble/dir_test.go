@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -191,6 +192,47 @@ func TestOpenSaysWhyItCannotCreateAFile(t *testing.T) {
 	err := with(dir, Config{fs: misplacedCreate{vfs.Default}}, nothing)
 	require.ErrorIs(t, err, store.ErrFailed)
 	require.ErrorIs(t, err, os.ErrNotExist)
+}
+
+func TestNewParentsSurviveAPowerLoss(t *testing.T) {
+	for _, dir := range []string{"/store", "/data/node/store", "data/node/store/"} {
+		disk := vfs.NewCrashableMem()
+		var crashed vfs.FS
+		require.NoError(t, with(dir, Config{fs: disk}, func(ctx context.Context, db *DB) error {
+			err := putSized(ctx, db, 0, 10, store.Durable)
+			crashed = disk.CrashClone(vfs.CrashCloneCfg{})
+			return err
+		}), dir)
+		require.NoError(t, with(dir, Config{fs: crashed}, func(_ context.Context, db *DB) error {
+			_, err := db.Get([]byte("k0000"))
+			return err
+		}), dir)
+	}
+}
+
+func TestOtherUsersAreShutOut(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no modes")
+	}
+	mode := func(path string) os.FileMode {
+		info, err := os.Stat(path)
+		require.NoError(t, err)
+		return info.Mode().Perm()
+	}
+	existing := realTempDir(t)
+	require.NoError(t, os.Chmod(existing, 0o755))
+	dir := filepath.Join(existing, "node", "db")
+	require.NoError(t, with(dir, Config{}, nothing))
+	require.Equal(t, []os.FileMode{0o755, 0o700, 0o700}, []os.FileMode{mode(existing), mode(filepath.Dir(dir)), mode(dir)})
+
+	require.ErrorIs(t, with(existing, Config{}, nothing), ErrForeign)
+	require.Equal(t, os.FileMode(0o755), mode(existing), "a refused directory is unchanged")
+
+	require.NoError(t, os.Chmod(dir, 0o775))
+	require.NoError(t, View(t.Context(), dir, Config{}, readNothing))
+	require.Equal(t, os.FileMode(0o775), mode(dir), "View changes nothing")
+	require.NoError(t, with(dir, Config{}, nothing))
+	require.Equal(t, os.FileMode(0o770), mode(dir), "the group keeps its rights")
 }
 
 func TestConfigNamesTheField(t *testing.T) {
