@@ -55,6 +55,7 @@ func (c Synod) run(tb testing.TB, s *registry.Scope, apps [Nodes]*app) error {
 		n.replicas[i], err = c.Protocol.New(host.Config{
 			Members: n.members, Self: idOf(i), App: a, Store: st, Work: a.full.Get, Empty: -1, Pace: consensus.Pacemaker{First: c.Timeout},
 			Sign: func(content []byte) []byte { return Domain().Sign(key, content) }, Verify: verify,
+			Keep:  10_000, // the default of a Snapshotter, so that memory stays flat
 			Blame: func(_ context.Context, _ string, violation error) { tb.Error(violation) },
 		})
 		if err != nil {

@@ -39,19 +39,6 @@ func membersAt(addresses ...string) (members []host.LogMember) {
 	return members
 }
 
-// startFollowingMembers runs a replica that stays connected to the members, whoever they are.
-func startFollowingMembers(s *registry.Scope, network host.Network, replica *host.Replica) {
-	router := host.NewRouter(host.RouterConfig{Network: network, Dial: func(tx *stm.Tx) (addresses []string) {
-		for _, member := range replica.Log().Peers(tx) {
-			addresses = append(addresses, member.Meta)
-		}
-		return addresses
-	}})
-	s.Go("replica", replica.Run)
-	s.Go("router", router.Run)
-	s.Go("sessions", func(ctx context.Context) error { return router.Serve(ctx, replica) })
-}
-
 // leaderAmong waits until one of the logs leads.
 func leaderAmong(ctx context.Context, logs map[consensus.ID]*host.Log, members []host.LogMember) (*host.Log, error) {
 	return stm.Atomically(ctx, func(tx *stm.Tx) (*host.Log, error) {
@@ -64,8 +51,8 @@ func leaderAmong(ctx context.Context, logs map[consensus.ID]*host.Log, members [
 	})
 }
 
-// Three new members replace all first ones. With host.Serve and the first addresses, they would never
-// connect to each other, and could elect no leader.
+// Three new members replace all first ones. They find each other because host.Serve dials the Meta
+// of every member.
 func ExampleProtocol_replaceMembers() {
 	first, next := membersAt("a", "b", "c"), membersAt("d", "e", "f")
 	run := func(ctx context.Context, s *registry.Scope) error {
@@ -82,7 +69,8 @@ func ExampleProtocol_replaceMembers() {
 			if err != nil {
 				return err
 			}
-			startFollowingMembers(s, endpoint, replica)
+			s.Go("replica", replica.Run)
+			s.Go("sessions", func(ctx context.Context) error { return host.Serve(ctx, endpoint, nil, replica) })
 			logs[m.ID] = replica.Log()
 		}
 
