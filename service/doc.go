@@ -52,6 +52,6 @@
 // A node takes 2,048 connections besides its members'. A client of Dial runs 1,024 queries, up to 66,560 watches and 1,024 calls of
 // ProposeOnce at a time, and further ones wait. A watch that lists a Map or a DiskMap runs after each change of it.
 //
-// Under a Byzantine protocol every member may write, and a client trusts the member that answers it
-// unless ClientConfig.Quorum is set.
+// Under a Byzantine protocol every member may write. A client must set ClientConfig.Quorum, or
+// Pinned to trust the member that answers it.
 package service

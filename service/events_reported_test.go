@@ -1,17 +1,10 @@
 package service
 
 import (
-	"context"
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/synodkit/synod/consensus/raft"
-	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/stm"
 )
 
 func TestAProblemThatComesAndGoesHidesNoOther(t *testing.T) {
@@ -44,24 +37,4 @@ func TestAProblemIsResolvedOnAClockBelowZero(t *testing.T) {
 	var reported reportedFacts
 	reported.update([]fact{{ChangeEvent: ChangeEvent{Kind: "problem", Detail: "down", Warning: true}}}, -time.Hour)
 	require.Equal(t, []ChangeEvent{{Kind: "resolved", Detail: "down"}}, reported.update(nil, time.Second-time.Hour))
-}
-
-func TestStrangersThatClaimAnotherClusterCauseFewEvents(t *testing.T) {
-	simulate(t, 1, raft.Protocol(), func(w *world) {
-		problems := 0
-		w.config.Trace.Change = func(_ context.Context, e ChangeEvent) {
-			if e.Kind == "problem" && strings.Contains(e.Detail, "has founded another cluster") {
-				problems++
-			}
-		}
-		view := w.cluster()[0].components().view
-		for i := range 100 {
-			update(w.ctx, func(tx *stm.Tx) {
-				view.sighting.Set(tx, sighting{ID(fmt.Sprint("stranger", i)), env.Time(tx).Add(time.Second)})
-			})
-			w.sleep(time.Second)
-		}
-		w.Greater(problems, resolutionsMax)
-		w.LessOrEqual(problems, 2*resolutionsMax+1)
-	})
 }

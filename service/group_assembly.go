@@ -142,6 +142,6 @@ func (g *group) registration() *registration {
 	return &registration{
 		group: g.config.Group, name: g.name, digest: g.digest, machine: g.applier.state.machine, life: g.life,
 		identity: g.identity.current, contacts: g.links.contacts,
-		knows: g.server.knows, acceptIntroduction: g.server.acceptIntroduction, serve: g.server.serve,
+		knows: g.server.knows, acceptVoucher: g.vouchers.accept, serve: g.server.serve,
 	}
 }

@@ -85,14 +85,12 @@ func TestADirectoryWithoutAGenerationGetsOne(t *testing.T) {
 	require.FileExists(t, file)
 }
 
-func TestAnUnwritableGenerationFileIsAWarning(t *testing.T) {
+func TestAnUnwritableGenerationFileIsRefused(t *testing.T) {
 	c, file := soleMember(t, "")
 	require.NoError(t, os.Mkdir(file+".tmp", 0o700)) // permissions would not stop root
-	r, err := Open(t.Context(), nil, c, memoryTally{NewMap[string, int]()})
-	require.NoError(t, err)
-	kinds := kindsOf(peek(t.Context(), r.Status))
-	require.NoError(t, r.Close(t.Context()))
-	require.Contains(t, kinds, process.UnguardedKind)
+	require.ErrorContains(t, second(openOnce(t, c)), file)
+	require.NoError(t, os.Remove(file+".tmp"))
+	require.NoError(t, second(openOnce(t, c)))
 }
 
 func kindsOf(s Status) (kinds []health.Kind) {

@@ -54,8 +54,8 @@ func (r rollout) foundingEnd(tx *stm.Tx) uint64 {
 	return id.FirstIndex
 }
 
-// mustSkip reports whether a log has yet to apply Config.SkipIndexes. Under the other protocols that is
-// part of restoring the seed.
+// mustSkip reports whether a restored log has yet to raise its index; see restoreSkip. Under the other protocols
+// the skip is part of restoring the seed.
 func (r rollout) mustSkip(tx *stm.Tx) bool {
 	id := r.identity.Get(tx)
 	return r.log && id.Genesis.Skip > 0 && r.clock.Get(tx) < id.indexFloor()

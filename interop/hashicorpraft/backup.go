@@ -13,7 +13,7 @@ import (
 )
 
 // WriteBackup converts the newest snapshot of an old cluster into a backup for service.Config.Restore. It
-// returns the snapshot's index. With that as Config.SkipIndexes, Log.Index goes on where the old cluster ended.
+// returns the snapshot's index. Log.Index of the restored cluster goes on far above that.
 // The backup passes through scratch, which may be store.NewMemory().
 func WriteBackup(ctx context.Context, w io.Writer, snapshots raft.SnapshotStore, scratch store.Store) (index uint64, _ error) {
 	list, err := snapshots.List()

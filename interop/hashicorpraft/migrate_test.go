@@ -86,7 +86,7 @@ func TestMigration(t *testing.T) {
 	_, err := convert(t.Context(), io.Discard, t.TempDir())
 	require.ErrorContains(t, err, "no snapshot")
 	backup := new(bytes.Buffer)
-	lastIndex, err := convert(t.Context(), backup, runOldCluster(t))
+	_, err = convert(t.Context(), backup, runOldCluster(t))
 	require.NoError(t, err)
 
 	dir := t.TempDir()
@@ -94,7 +94,6 @@ func TestMigration(t *testing.T) {
 	require.NoError(t, err)
 	config := service.Config{Dir: dir, Peers: []string{string(id) + "@127.0.0.1:0"}, Timeout: 100 * time.Millisecond}
 	config.Restore = backup
-	config.SkipIndexes = lastIndex
 	var out bytes.Buffer
 	for range 2 {
 		require.NoError(t, run(t.Context(), config, &out))

@@ -65,12 +65,12 @@ func TestEveryProtocol(t *testing.T) {
 			for e.Tolerates(size) == 0 {
 				size++
 			}
-			config := service.Config{Protocol: e.Protocol, SkipIndexes: lastIndex, Canonical: true, Tune: snapshotOften}
+			config := service.Config{Protocol: e.Protocol, Canonical: true, Tune: snapshotOften}
 			report := sim.Run(1, func(ctx context.Context) error {
 				ctx, cancel := env.WithTimeout(ctx, 10*time.Minute)
 				defer cancel()
 				return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-					migrateAndCatchUp(ctx, s, require.New(inSimulation{t}), config, size, backup.Bytes())
+					migrateAndCatchUp(ctx, s, require.New(inSimulation{t}), config, size, backup.Bytes(), lastIndex)
 					return errOver
 				})
 			}, sim.StepsMax(100_000_000))
@@ -87,7 +87,9 @@ func snapshotOften(c *host.Config) {
 }
 
 // migrateAndCatchUp founds a cluster from a backup. One member misses most commands, and returns with an empty FSM.
-func migrateAndCatchUp(ctx context.Context, s *registry.Scope, must *require.Assertions, config service.Config, size int, backup []byte) {
+func migrateAndCatchUp(
+	ctx context.Context, s *registry.Scope, must *require.Assertions, config service.Config, size int, backup []byte, lastIndex uint64,
+) {
 	net := simnet.New(simnet.Config{Latency: 5 * time.Millisecond})
 	members := make([]*member, size)
 	for i := range members {
@@ -116,6 +118,10 @@ func migrateAndCatchUp(ctx context.Context, s *registry.Scope, must *require.Ass
 	absent := members[1]
 	_, err := absent.Propose(ctx, []byte("nonsense"))
 	must.ErrorIs(err, service.ErrRejected)
+	must.NoError(absent.Barrier(ctx))
+	status, err := absent.FetchStatus(ctx)
+	must.NoError(err)
+	must.Greater(status.Commands, lastIndex)
 	must.NoError(absent.Close(ctx))
 
 	const commands = 16
@@ -135,7 +141,7 @@ func migrateAndCatchUp(ctx context.Context, s *registry.Scope, must *require.Ass
 		}
 	}
 	start(absent)
-	want := kvState{config.SkipIndexes + 1 + commands, map[string]string{"ada": fmt.Sprint(1815 + commands)}}
+	want := kvState{status.Commands + commands, map[string]string{"ada": fmt.Sprint(1815 + commands)}}
 	for _, m := range members {
 		must.NoError(m.Barrier(ctx))
 		must.Equal(want, m.fsm.state)

@@ -3,6 +3,7 @@
 package scenarios
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -24,25 +25,39 @@ func (w *world) startFounder(p host.Protocol, i, listed int) *member {
 	return m
 }
 
-func TestServiceStartsBesideAFounderWithTooFewPeers(t *testing.T) {
+// removeFirstFounder asks the members in turn, since a Byzantine service needs the approval of several.
+func (w *world) removeFirstFounder(members ...*member) {
+	change := service.MemberChange{Remove: []service.ID{service.IDOf(keyOf(0).Public())}}
+	for _, m := range members {
+		if err := m.ChangeMembers(w.soon(), change); !errors.Is(err, service.ErrNeedsApproval) {
+			w.NoError(err)
+			return
+		}
+	}
+}
+
+func TestServiceStartsOnceAFounderWithTooFewPeersIsRemoved(t *testing.T) {
 	for _, listed := range []int{1, 2} {
 		simulate(t, func(w *world) {
 			w.startFounder(raft.Protocol(), 0, listed)
 			w.startFounder(raft.Protocol(), 1, 3)
 			last := w.startFounder(raft.Protocol(), 2, 3)
 			w.sleep(10 * time.Second)
+			w.removeFirstFounder(last)
 			w.Equal(1, last.deposit("alice"))
 		})
 	}
 }
 
-func TestByzantineServiceStartsBesideAFounderThatRunsAlone(t *testing.T) {
+func TestByzantineServiceStartsOnceAFounderThatRunsAloneIsRemoved(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.startFounder(tendermint.Protocol(), 0, 1).deposit("alice")
-		w.startFounder(tendermint.Protocol(), 1, 4)
-		w.startFounder(tendermint.Protocol(), 2, 4)
-		last := w.startFounder(tendermint.Protocol(), 3, 4)
+		var others []*member
+		for i := 1; i < 4; i++ {
+			others = append(others, w.startFounder(tendermint.Protocol(), i, 4))
+		}
 		w.sleep(10 * time.Second)
-		w.Equal(1, last.deposit("alice"))
+		w.removeFirstFounder(others...)
+		w.Equal(1, others[2].deposit("alice"))
 	})
 }

@@ -51,6 +51,7 @@ func (w *world) dial(ctx context.Context, s *registry.Scope, r *rand.Rand, name 
 		},
 		func(_ context.Context, n *simnet.Node) error { n.Leave(); return nil })
 	if err == nil {
+		config.Pinned = config.Pinned || w.traits.Byzantine // or its members would refuse the client
 		config.Network, config.Cluster, config.Timeout = network.Value(), w.name, w.Timeout
 		c.connection, err = w.clients.dial(ctx, s, config)
 	}

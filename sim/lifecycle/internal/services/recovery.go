@@ -17,7 +17,6 @@ type backup struct {
 	data   []byte
 	source *history
 	floor  uint64 // it has at least the commands up to this index
-	skip   uint64 // Config.SkipIndexes
 
 	uncommitted bool // it ends with log entries, which the new cluster applies before it skips indexes
 	unapplied   bool // those entries must supply the commands up to floor, which only another member had applied
@@ -100,10 +99,15 @@ func (w *world) restore(ctx context.Context, r *rand.Rand, b *backup) {
 	for _, m := range w.members {
 		m.kill(ctx)
 	}
-	b.skip = pick[uint64](r, 0, 1<<32)
-	w.logf("the operator restores the backup of index %d, with SkipIndexes %d", b.Index, b.skip)
+	w.logf("the operator restores the backup of index %d", b.Index)
 	w.found(ctx, r, b)
+	firstNew := len(w.commands)
 	w.burst(ctx, r, 1, 0, w.Timeout)
+	for _, c := range w.commands[firstNew:] {
+		if e, applied := w.applied[c.id]; applied && e.index <= b.source.last() {
+			w.violate("equal history", "the restored cluster has applied %s, and the old one had reached index %d", e, b.source.last())
+		}
+	}
 	w.Reach(pathRestored)
 	if b.unapplied && ctx.Err() == nil {
 		if got, want := w.stateAt(b.floor), b.source.stateAt(b.floor); *got != *want {
@@ -115,12 +119,15 @@ func (w *world) restore(ctx context.Context, r *rand.Rand, b *backup) {
 // judgeRestored takes the first state of a restored cluster, which follows an index.
 func (w *world) judgeRestored(m *member, index uint64, state digest) {
 	b := m.cluster.from
-	b.unapplied = b.uncommitted && index < b.floor
-	if !b.uncommitted && index < b.floor+b.skip {
-		w.violate("nothing is lost", "%s is restored up to index %d; the backup must reach %d, and SkipIndexes is %d", m, index, b.floor, b.skip)
+	if raised := index > b.source.last(); raised { // so it no longer tells where the backup ends
+		if _, known := b.source.explain(read{floor: b.floor, state: state}); !known && b.source.first != nil {
+			w.violate("nothing is lost", "%s is restored with the state %v, which no command from %d on had led to", m, state, b.floor)
+		}
+		return
 	}
-	if index >= b.floor+b.skip {
-		index -= b.skip
+	b.unapplied = b.uncommitted && index < b.floor
+	if !b.uncommitted && index < b.floor {
+		w.violate("nothing is lost", "%s is restored up to index %d, and the backup must reach %d", m, index, b.floor)
 	}
 	if want := b.source.stateAt(index); want != nil && *want != state {
 		w.violate("nothing is lost", "%s is restored with the state %v, and command %d had led to %v", m, state, index, *want)

@@ -1,0 +1,125 @@
+package service
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/service/internal/session"
+	"github.com/synodkit/synod/store"
+)
+
+// restored starts a cluster of one from a backup.
+func (w *world) restored(backup []byte) *testMember {
+	m := w.newMember()
+	w.NoError(m.restore(fmt.Sprint("restored-", w.keys), backup))
+	return m
+}
+
+// token returns the index of a new command of the program jobs1.
+func (w *world) token(m *testMember) uint64 { return send(w, clientOf[job1](m), job1{}).Index }
+
+func TestIndexesKeepIncreasingAcrossARestore(t *testing.T) {
+	everyShape(t, func(w *world) {
+		w.noSnapshots()
+		w.program = jobs1(atVersion(1))
+		old := w.sole()
+		backup := old.backup()
+		held := w.token(old)
+
+		w.config.Cluster = "restored"
+		members := w.founders()
+		for _, m := range members {
+			m.config.Restore = bytes.NewReader(backup)
+			w.NoError(m.start())
+			m.crash()
+			m.config.Restore = nil
+		}
+		w.startWith(members, members...)
+		client := clientOf[job1](members...)
+		first := send(w, client, job1{}).Index
+		w.Greater(first, held+restoreSkip)
+		w.Less(first, uint64(1<<53))
+
+		w.deploy(w.program, members...)
+		joiner := w.joiner(members...)
+		w.NoError(client.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(joiner)}))
+		w.Equal(first+1, send(w, client, job1{}).Index)
+		w.NoError(joiner.Barrier(w.ctx))
+		w.Equal(first+1, joiner.status().Commands)
+	})
+}
+
+func TestSecondRestoreOfABackupRepeatsNoIndex(t *testing.T) {
+	for name, backUp := range map[string]func(w *world) []byte{
+		"of a new cluster": func(w *world) []byte { return w.sole().backup() },
+		"of a cluster that has just been restored": func(w *world) []byte {
+			m := w.restored(w.sole().backup())
+			w.token(m)
+			return m.backup()
+		},
+		"from WriteBackup": func(w *world) []byte {
+			var b bytes.Buffer
+			w.NoError(WriteBackup(w.ctx, &b, NewMap[string, job1](), store.NewMemory()))
+			return b.Bytes()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			everyShape(t, func(w *world) {
+				w.program = jobs1(atVersion(0))
+				backup := backUp(w)
+				first := w.restored(backup)
+				w.token(first)
+				held := w.token(first)
+				w.sleep(time.Second)
+				w.Greater(w.token(w.restored(backup)), held)
+			})
+		})
+	}
+}
+
+func TestFloorOfARestore(t *testing.T) {
+	const second, day = uint64(time.Second), uint64(24 * time.Hour)
+	now := stampOf(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
+	young := restorePoint{Index: restoreSkip, Time: now - day}
+	require.Equal(t, now/1000, young.floorAt(now))
+	ahead := restorePoint{Index: now/1000 + restoreSkip, Time: now}
+	require.Equal(t, ahead.Index+1e6, ahead.floorAt(now+second))
+	require.Equal(t, ahead.Index, ahead.floorAt(now-day), "the clock is behind the backup")
+}
+
+// A faulty proposer can order a command before any attestation of the time.
+func TestRestoredClusterRunsNoCommandAtTheTimeOfItsBackup(t *testing.T) {
+	simulate(t, 1, tendermint.Protocol(), func(w *world) {
+		old := w.sole()
+		w.add(old.Client, 1)
+		backup := old.backup()
+		w.sleep(time.Minute)
+		m := w.restored(backup)
+		w.sleep(5 * time.Second)
+		before := m.status().Commands
+		command, err := m.codecs.encodeCommand(increment{Name: "n"}, 100)
+		w.NoError(err)
+		batch := m.components().admission.complete(session.Batch{Sequence: 1, Commands: [][]byte{command}})
+		outcome, err := m.components().orderer.(*blockOrderer).submitter.decide(w.ctx, batchItem, batch.Encode())
+		w.NoError(err)
+		w.Empty(outcome)
+		w.Equal(before, m.status().Commands)
+
+		began := stampOf(env.Now(w.ctx))
+		w.Equal(2, w.add(m.Client, 1))
+		w.Greater(m.status().Commands, began/1000-2e6)
+	})
+}
+
+// The digest is part of the cluster's name in signatures and in the host's store.
+func TestGenesisOfAnEarlierRestoreKeepsItsDigest(t *testing.T) {
+	g := genesis{Founders: []Member{{ID: "a"}}, SeedChunks: 1, Skip: 1000}
+	require.Equal(t, chain.HashOf(fmt.Appendf(nil, `["a"] %064d 1 1000`, 0)), g.digest())
+}
