@@ -9,6 +9,6 @@
 //	kv serve --dir DIR --peers ID@HOST:PORT,... --http HOST:PORT [--consensus NAME] [--admin ID]
 //
 // runs one durable member with an HTTP API, which "kv serve --help" lists. The API has no
-// authentication, so keep it on loopback or behind a proxy. docs/guides/replicate-a-service.md shows
-// a cluster and its operation.
+// authentication, so keep it on loopback or behind a proxy, whose public name goes into --http-host.
+// docs/guides/operate-a-service.md shows a cluster and its operation.
 package main

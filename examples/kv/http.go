@@ -26,6 +26,7 @@ const (
 
 	requestLimit = 10 * time.Second
 	healthLimit  = 3 * time.Second
+	removalLimit = 30 * time.Second
 	adminLimit   = time.Hour // a new member may have much to catch up on
 )
 

@@ -35,7 +35,14 @@ func (a api) changeMembers(ctx context.Context, w http.ResponseWriter, r *http.R
 	if err != nil {
 		return err
 	}
-	if err := a.checkQuorumUnlessTimed(ctx, r); err != nil {
+	// A founder that waits for the others would fail the check, but can remove them. A removal has nothing to
+	// catch up on, so a time limit does as well.
+	onlyRemoves := len(change.Add)+len(change.AddLearners)+len(change.Promote)+len(change.Demote) == 0
+	if onlyRemoves && r.Form.Get("timeout") == "" {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, removalLimit)
+		defer cancel()
+	} else if err := a.checkQuorumUnlessTimed(ctx, r); err != nil {
 		return err
 	}
 	if err := a.ChangeMembers(ctx, change); err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/hostcheck"
 	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service"
@@ -44,15 +45,18 @@ their own. Many clients remove "." and ".." before they send; use curl --path-as
 A key's ETag is its revision in double quotes. GET, PUT and DELETE obey If-Match and If-None-Match.
 While a disk is nearly full, PUT gets status 507 and DELETE works. Overload gives 503 with Retry-After.
 
-A write with the header Idempotency-Key can be repeated safely while it is among the last 65,536 keys and
-sessions. If its answer was large and is no longer kept, the repetition gets status 409 and has no effect.
-?timeout=30s replaces a request's time limit. The API has no authentication.`
+A write with the header Idempotency-Key can be repeated safely for two minutes, and while it is among the last
+65,536 keys and sessions. If its answer was large and is no longer kept, the repetition gets status 409 and has
+no effect. ?timeout=30s replaces a request's time limit.
+
+The API has no authentication. Under a public host name that --http-host does not list, all routes but
+/health and /metrics give status 403, which keeps web pages away.`
 
 type serveOptions struct {
 	service.Config
 	http, restore string
 	snapshotEvery uint16
-	admins        []string
+	admins, hosts []string
 }
 
 func newServeCommand(protocol *catalog.Entry) *cobra.Command {
@@ -63,6 +67,11 @@ func newServeCommand(protocol *catalog.Entry) *cobra.Command {
 			authorize, err := authorizeAdmins(o.admins)
 			if err != nil {
 				return err
+			}
+			for _, host := range o.hosts {
+				if err := hostcheck.Validate(host); err != nil {
+					return fmt.Errorf("--http-host %w", err)
+				}
 			}
 			o.Protocol = protocol.Protocol
 			o.Authorize = authorize
@@ -77,6 +86,7 @@ func newServeCommand(protocol *catalog.Entry) *cobra.Command {
 	f.StringSliceVar(&o.Peers, "peers", nil, "the members as ID@HOST:PORT, this one included")
 	f.StringVar(&o.Listen, "listen", "", "HOST:PORT for the other members (default: this member's address in --peers)")
 	f.StringVar(&o.http, "http", "127.0.0.1:8080", "HOST:PORT of the HTTP API")
+	f.StringSliceVar(&o.hosts, "http-host", nil, "the public host names under which clients reach the HTTP API")
 	f.StringSliceVar(&o.admins, "admin", nil, "the IDs that may operate this member with examples/admin; the same on all members")
 	f.StringVar(&o.Cluster, "cluster", "default", "the cluster's name")
 	f.BoolVar(&o.Join, "join", false, "wait to be added to the running cluster of --peers")
@@ -138,7 +148,7 @@ func serve(stop context.Context, o serveOptions, out io.Writer) error {
 			return err
 		}
 		server := &http.Server{
-			Handler: api{m}.handler(), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
+			Handler: allowHosts(o.hosts, api{m}.handler()), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
 			BaseContext: func(net.Listener) context.Context { return ctx }, ErrorLog: logqueue.ServerLog(),
 		}
 		s.Go("http", func(context.Context) error {
