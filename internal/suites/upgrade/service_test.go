@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -19,6 +20,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/suites/upgrade/recordingtest"
 	"github.com/synodkit/synod/internal/testport"
+	"github.com/synodkit/synod/sim/history"
 )
 
 const (
@@ -33,7 +35,7 @@ type cluster struct {
 	t       *testing.T
 	members []*server
 	flags   []string
-	own     map[*server][]string // further flags of each member
+	own     map[*server][]string // further flags of each process, which override those
 	sent    atomic.Int64         // acknowledged commands
 }
 
@@ -67,16 +69,17 @@ func newCluster(t *testing.T, protocol, state string, flags ...string) *cluster 
 
 func (c *cluster) start(binary string, servers ...*server) {
 	for _, s := range servers {
-		s.start(binary, append(append([]string{"-http", s.address}, c.own[s]...), c.flags...)...)
+		s.start(binary, slices.Concat([]string{"-http", s.address}, c.flags, c.own[s])...)
 	}
 	awaitAnswers(servers...)
 }
 
-// newClient starts a process that reaches the members over the service's wire protocol.
-func (c *cluster) newClient(binary string) *server {
+// newClient starts a process that reaches the members over the service's wire protocol. It sets Quorum
+// if its flag -consensus names a Byzantine protocol, and otherwise neither that nor Pinned.
+func (c *cluster) newClient(binary string, flags ...string) *server {
 	dir := c.t.TempDir()
 	client := newServer(c.t, "client "+binary, testport.Reserve(c.t, 1))
-	c.own[client] = []string{"-dir", dir}
+	c.own[client] = append(flags, "-dir", dir)
 	c.start(binary, client)
 	return client
 }
@@ -172,18 +175,19 @@ func TestServiceDirectoriesAndBackups(t *testing.T) {
 	})
 }
 
-// Clients of both versions write throughout. Each member misses more than the others' logs keep.
+// Clients of both versions write throughout, and their history must be linearizable. Under a Byzantine protocol the
+// release has a Quorum client and an unpinned one. Each member misses more than the others' logs keep.
 // The cluster keeps the release's format until its last member is upgraded.
 func TestServiceRollingUpgrade(t *testing.T) {
 	r := needPrograms(t)
-	forEach(t, r.serviceShapes, func(t *testing.T, protocol string) {
+	forEach(t, r.serviceShapes+" tendermint", func(t *testing.T, protocol string) {
 		forEach(t, r.serviceStates, func(t *testing.T, state string) { testServiceRollingUpgrade(t, r, newCluster(t, protocol, state)) })
 	})
 }
 
 func testServiceRollingUpgrade(t *testing.T, r release, c *cluster) {
 	c.start(released(counters), c.members...)
-	clients := []*server{c.newClient(released(counters)), c.newClient(current(counters))}
+	clients := []*server{c.newClient(released(counters)), c.newClient(current(counters)), c.newClient(released(counters), "-consensus", "raft")}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	load, ctx := errgroup.WithContext(ctx)
@@ -195,9 +199,13 @@ func testServiceRollingUpgrade(t *testing.T, r release, c *cluster) {
 		}
 		return nil
 	})
+	shared := newSharedCounter(len(clients))
+	for i, client := range clients {
+		load.Go(func() error { return shared.use(ctx, i, client) })
+	}
 	progress := func(commands int64) {
-		target := c.sent.Load() + commands
-		await(t, "the clients make progress", func() bool { return c.sent.Load() >= target || ctx.Err() != nil })
+		target, allHaveWritten := c.sent.Load()+commands, shared.nextWrites()
+		await(t, "the clients make progress", func() bool { return c.sent.Load() >= target && allHaveWritten() || ctx.Err() != nil })
 		if ctx.Err() != nil {
 			t.Fatal(load.Wait())
 		}
@@ -221,6 +229,9 @@ func testServiceRollingUpgrade(t *testing.T, r release, c *cluster) {
 	progress(4)
 	cancel()
 	require.NoError(t, load.Wait())
+	require.NoError(t, shared.check(t.Context()))
+	require.NoError(t, shared.history.Do(t.Context(), 0, false, func(context.Context) (any, error) { return 0, nil }))
+	require.ErrorIs(t, shared.check(t.Context()), history.ErrNotLinearizable, "the check must notice a stale read")
 	c.requireState()
 
 	stop(syscall.SIGKILL, c.members...)
