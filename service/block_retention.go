@@ -115,7 +115,7 @@ func (k *attestationKeeper) applyConsents(ctx context.Context, voters []Member, 
 // retention is over the limit and they raise that.
 func (k *attestationKeeper) raiseRetentionLimit(ctx context.Context) error {
 	wanted := k.build.retention
-	if wanted.For == 0 || !k.traits.Byzantine || k.applier.active.Load(ctx).format < sharingFormat {
+	if !k.traits.Byzantine || k.applier.active.Load(ctx).format < sharingFormat {
 		return nil
 	}
 	limit := k.applier.retentionLimit.Load(ctx)

@@ -5,9 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 // storing returns a program that stores one value for every command.
@@ -76,12 +80,41 @@ func TestEqualStatesMayDifferInBytesAndZones(t *testing.T) {
 	})
 }
 
+func TestJSONTagIsNoDivergence(t *testing.T) {
+	type before struct{ Count, Total int }
+	type after struct {
+		Count int `json:"count"`
+		Total int
+	}
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		w.program = storing(before{1, 2})
+		members := w.cluster()
+		w.deploy(storing(after{1, 2}), members[1])
+		send(w, clientOf[string](members[0]), "lock")
+		w.expectHealthy(members...)
+	})
+}
+
+// v0.8.0 hashed Maps and Values in another way, and a DiskMap in the same.
+func TestAuditSchemesBesideV080(t *testing.T) {
+	ctx := t.Context()
+	for canonical, form := range map[bool]codec.Form{false: codec.Outline, true: codec.Comparable} {
+		scheme := inspectMachine(ctx, newTally(), canonical, 1).scheme
+		require.NotEqual(t, shortDigest([]byte{byte(form)})|1, scheme)
+		require.Equal(t, scheme, inspectMachine(ctx, newTally(), canonical, 0).scheme)
+	}
+	data, err := OpenDiskMap(ctx, store.NewMemory(), "")
+	require.NoError(t, err)
+	released := shortDigest(append([]byte("\x01a DiskMap 0\n"), byte(codec.Comparable))) | 1
+	require.Equal(t, released, inspectMachine(ctx, diskTally{data}, true, 1).scheme)
+}
+
 // charging returns a program whose Apply has no branch on the version.
 func charging(version uint64, price int) program {
 	return build(atVersion(version), func(tx *stm.Tx, m *Map[string, int], key string) { m.Set(tx, key, price) })
 }
 
-// The steps are those of the guide: a round from version 0 to 1, and then a build that changes Apply by mistake.
+// The first rollout of a service changes Apply by mistake.
 func TestDivergenceDuringARolloutAdvisesARollback(t *testing.T) {
 	long.SkipUnlessWide(t)
 	for name, upgraded := range map[string]int{"the first member": 1, "a quorum": 2} {
@@ -91,8 +124,6 @@ func TestDivergenceDuringARolloutAdvisesARollback(t *testing.T) {
 				w.program = charging(0, 10)
 				members := w.cluster()
 				send(w, clientOf[string](members...), "old")
-				w.deploy(charging(1, 10), members...)
-				w.Equal(uint64(1), send(w, clientOf[string](members...), "new").Version)
 
 				restart := func(p program) {
 					for _, m := range members[:upgraded] {
@@ -102,7 +133,7 @@ func TestDivergenceDuringARolloutAdvisesARollback(t *testing.T) {
 					}
 					w.sleep(2 * time.Minute)
 				}
-				restart(charging(2, 20))
+				restart(charging(1, 20))
 				outvoted := members[0]
 				if upgraded > 1 {
 					outvoted = members[2]
@@ -111,9 +142,9 @@ func TestDivergenceDuringARolloutAdvisesARollback(t *testing.T) {
 				w.Contains(fmt.Sprint(s.Warnings), rollbackRemedy)
 				w.NotContains(fmt.Sprint(s.State, s.Warnings, s.Conditions), "replace")
 
-				restart(charging(1, 10))
+				restart(charging(0, 10))
 				w.expectHealthy(members...)
-				w.expectValue("new", "10", members...)
+				w.expectValue("old", "10", members...)
 			})
 		})
 	}

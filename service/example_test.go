@@ -33,7 +33,7 @@ func alone(body func(ctx context.Context, s *registry.Scope, config service.Conf
 	if err != nil {
 		panic(err)
 	}
-	config := service.Config{Dir: dir, Peers: []string{string(id) + "@127.0.0.1:0"}, Version: 1, Timeout: 100 * time.Millisecond}
+	config := service.Config{Dir: dir, Peers: []string{string(id) + "@127.0.0.1:0"}, Timeout: 100 * time.Millisecond}
 	if err := registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error { return body(ctx, s, config) }); err != nil {
 		panic(err)
 	}

@@ -40,7 +40,7 @@ func (w *world) assembled(machine Machine[increment, counted]) *testMember {
 	m.program = func(ctx context.Context, _ *registry.Scope, c Config) (*group, error) {
 		codecs, err := newCodecs[increment, counted]()
 		w.NoError(cmp.Or(err, c.validate()))
-		commands := codecs.command.Schema()
+		commands := codecs.commands
 		a := newApplier(ctx, inspectMachine(ctx, machine, false, 0), atVersion(0), executor(machine, codecs, commands))
 		g, err := newGroup(c, newLifetime("test"), a, commands)
 		w.NoError(err)

@@ -20,6 +20,9 @@ func (a *applier) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader
 	if err := cmp.Or(err, a.state.accepts(h.parts)); err != nil {
 		return err
 	}
+	if err := a.reservation.confirm(ctx); err != nil {
+		return err
+	}
 	if err := a.beginRestore(ctx); err != nil {
 		return err
 	}

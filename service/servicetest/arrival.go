@@ -38,7 +38,7 @@ func alterations[C any](commands []C) (all []string) {
 
 // deliver takes the steps of a client, of the member that admits the command, and of the one that applies it.
 func deliver(s *codec.Schema, sent, arrived any) error {
-	raw, err := s.Append(nil, sent, codec.Plain)
+	raw, err := s.EncodeCommand(sent)
 	if err != nil {
 		return err
 	}
@@ -99,8 +99,6 @@ func (c *comparison) compareNillable(path string, sent, arrived reflect.Value) {
 	case collection && sent.Len() == 0 && !sent.CanInterface(): // how a type stores "empty" is its own matter
 	case sent.IsNil():
 		c.note(path, "is nil, and does not arrive as nil")
-	case arrived.IsNil() && kind == reflect.Pointer && sent.Elem().IsZero():
-		c.note(path, "points to a zero value, and arrives as nil; use a boolean field to say that it is set")
 	case arrived.IsNil():
 		c.note(path, "is not nil, and arrives as nil")
 	case kind == reflect.Interface && sent.Elem().Type() != arrived.Elem().Type():

@@ -36,6 +36,7 @@ type update struct {
 	Parent   **int
 	Tags     []string `cbor:",omitempty"`
 	Local    int      `cbor:"-"`
+	Cache    *int     `cbor:"-"`
 	Name     shouting
 	Steps    []update
 	ByName   map[string]update
@@ -46,15 +47,11 @@ type update struct {
 
 func TestAlterationsNameTheField(t *testing.T) {
 	for want, command := range map[string]update{
-		"Deadline points to a zero value":          {Deadline: new(time.Time)},
-		"Workers points to a zero value":           {Workers: new([]string)},
-		"Labels points to a zero value":            {Labels: new(map[string]string)},
-		"Parent points to a zero value":            {Parent: new(*int)},
-		"Tags is not nil, and arrives as nil":      {Tags: []string{}},
 		`Local is "7", and arrives as "0"`:         {Local: 7},
 		`Name.text is "ada", and arrives as "ADA"`: {Name: shouting{"ada"}},
-		"Steps[1].Deadline points":                 {Steps: []update{{}, {Deadline: new(time.Time)}}},
-		"ByName[a].Workers points":                 {ByName: map[string]update{"a": {Workers: new([]string)}}},
+		`Steps[1].Local is "7"`:                    {Steps: []update{{}, {Local: 7}}},
+		`ByName[a].Local is "7"`:                   {ByName: map[string]update{"a": {Local: 7}}},
+		"Cache is not nil, and arrives as nil":     {Cache: new(int)},
 	} {
 		found := alterations([]update{{}, command})
 		require.Len(t, found, 1, want)
@@ -62,10 +59,17 @@ func TestAlterationsNameTheField(t *testing.T) {
 	}
 }
 
+func TestAlterationsNameARefusedCommand(t *testing.T) {
+	found := alterations([]update{{Parent: new(*int)}})
+	require.Len(t, found, 1)
+	require.Contains(t, found[0], "command 1 would not reach Apply: a **int points to a nil pointer")
+}
+
 func TestCommandsThatArriveAreNotReported(t *testing.T) {
 	require.Empty(t, alterations([]update{
 		{},
 		{Tries: new(int), Workers: &[]string{}, Labels: &map[string]string{}, Steps: []update{}},
+		{Deadline: new(time.Time), Workers: new([]string), Labels: new(map[string]string), Tags: []string{}},
 		{Deadline: new(time.Now()), Name: shouting{"ADA"}, Ratio: math.NaN()},
 		{Deadline: new(time.Unix(9, 9).In(time.FixedZone("CET", 3600)))},
 		{Amount: new(big.Int).Sub(big.NewInt(1), big.NewInt(1)), Host: netip.MustParseAddr("fe80::1%eth0")},
@@ -80,14 +84,14 @@ func TestFindLogsAnAlteredCommand(t *testing.T) {
 		cmd.Env = append(os.Environ(), variable+"=1")
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
-		require.Contains(t, string(out), "Commands[1].Deadline points to a zero value, and arrives as nil")
+		require.Contains(t, string(out), `Commands[1].Local is "7", and arrives as "0"`)
 		return
 	}
 	type machine = service.Machine[update, bool]
 	reached := errors.New("the check has gone on to open the machine")
 	require.ErrorIs(t, Find[machine, update, bool](t, Config[machine, update]{
 		Open:     func(context.Context, *registry.Scope, string) (machine, error) { return nil, reached },
-		Commands: []update{{}, {Deadline: new(time.Time)}},
+		Commands: []update{{}, {Local: 7}},
 		State:    func(context.Context, machine) (string, error) { return "", nil },
 	}), reached)
 }

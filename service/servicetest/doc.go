@@ -20,8 +20,8 @@
 // Check stops at the first fault. It names the broken rule, the history and the difference.
 // [Find] returns the same as an error, which matches one of this package's sentinels if a rule is broken.
 //
-// A command that a replica would not receive as it was sent, such as one with a pointer to a nil slice, is
-// logged with the field. That is no fault, and the histories run with the pointer in place.
+// A command that a replica would not receive as it was sent, such as one whose own encoder loses a part, is
+// logged with the field. That is no fault.
 //
 // # Limits
 //

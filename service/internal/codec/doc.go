@@ -3,10 +3,10 @@
 //
 // # Concepts
 //
-// A [Codec] writes the plain form, which is the CBOR library's, and ignores unknown fields. Clients
-// send it, and format 1 stores it. A [Schema] adds the sparse form of format 2, in which a struct has
-// exactly its nonzero fields. Adding a field therefore changes no bytes, and an unknown field always
-// means that data would be lost. The library decodes both forms.
+// A [Codec] writes the plain form, which is the CBOR library's, and ignores unknown fields. Format 1
+// stores it, and most answers have it. A [Schema] adds the sparse form, which clients send and later
+// formats store. In it a struct has exactly its nonzero fields. Adding a field therefore changes no bytes,
+// and an unknown field always means that data would be lost. The library decodes both forms.
 //
 // # Concurrency
 //

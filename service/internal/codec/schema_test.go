@@ -95,3 +95,19 @@ func FuzzPrune(f *testing.F) {
 		}
 	})
 }
+
+func TestHashesIgnoreTheCaseOfNames(t *testing.T) {
+	type before struct{ Count, Total int }
+	type after struct {
+		Count int `json:"count"` // which now sorts after Total
+		Total int
+	}
+	encode := func(value any, form Form) []byte {
+		return save(t, schemaOf(t, reflect.TypeOf(value)), copyOf(reflect.ValueOf(value)), form)
+	}
+	for _, form := range []Form{Comparable, Outline} {
+		require.Equal(t, encode(before{1, 2}, form), encode(after{1, 2}, form))
+		require.NotEqual(t, encode(before{1, 2}, form), encode(after{2, 1}, form))
+	}
+	require.Equal(t, "\xa2\x65Total\x02\x65count\x01", string(encode(after{1, 2}, Sparse)), "the stored form keeps the case")
+}
