@@ -8,7 +8,7 @@ import (
 )
 
 // A new chain has the actions of version 1 from its first block, and one of its own.
-func ExampleExtend() {
+func ExampleExtendV2() {
 	type op struct {
 		Send     *stake.Payment
 		Bond     *stake.Payment
@@ -20,9 +20,8 @@ func ExampleExtend() {
 		Upgrade  *stake.Vote
 		Greet    *struct{ Text string }
 	}
-	terms := stake.TermsV1()
-	terms.Silence = 12 * 60 * 60
-	app := stake.Extend(terms, func(c *kvledger.Context, x op) error {
+	terms := stake.TermsV2()
+	app := stake.ExtendV2(terms, func(c *kvledger.Context, x op) error {
 		if x.Greet != nil {
 			c.Emit("greeting", x.Greet.Text)
 			return nil
@@ -33,8 +32,6 @@ func ExampleExtend() {
 		})
 	})
 	app.Name = "greetings"
-	app.Rules = 2
-	app.Heartbeat = 30
 	for _, action := range app.Spec().Wallet.Actions {
 		fmt.Print(action.Name, " ")
 	}
