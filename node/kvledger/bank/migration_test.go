@@ -55,7 +55,7 @@ func TestMigrationToForKeepsAllTokens(t *testing.T) {
 	owner, stranger := kvledgertest.Key(4), kvledgertest.Key(5)
 	tooLong := strings.Repeat("/", 90)
 	before := kvledger.App[deposit]{
-		Name: "vaults", Rules: 2, Tables: append(bank.Tables(), owners),
+		Name: "vaults", Rules: 1, Tables: append(bank.Tables(), owners),
 		Init: func(c *kvledger.Context, _ kvledger.Genesis) error {
 			require.NoError(t, bank.Mint(c, owner.Public(), funds))
 			require.NoError(t, bank.Mint(c, stranger.Public(), funds))
@@ -83,6 +83,7 @@ func TestMigrationToForKeepsAllTokens(t *testing.T) {
 	open(stranger, "fees", 0)
 
 	after := before.Next()
+	after.Rules = 2
 	after.Execute = payIn
 	after.Migrate = poolsToVaults
 	old.View(func(c *kvledger.Context) { after.UpgradeAt = c.Height + 1 })

@@ -65,7 +65,7 @@ func (p Params) payRewards(c *kvledger.Context, s schedule) error {
 			continue
 		}
 		commission := fraction(reward, v.Commission, whole)
-		if err := bank.Send(c, bank.Fees, v.Owner, commission); err != nil {
+		if err := bank.Send(c, bank.Reserved(bank.Fees), v.Owner, commission); err != nil {
 			return err
 		}
 		v.Bonded.Tokens += reward - commission
@@ -73,7 +73,7 @@ func (p Params) payRewards(c *kvledger.Context, s schedule) error {
 		saveValidator(c, seat.Key, v)
 		c.Emit("reward", seat.Key.String(), decimal(reward-commission))
 	}
-	return bank.Send(c, bank.Fees, Staked, bonded)
+	return bank.Send(c, bank.Reserved(bank.Fees), reservedStake, bonded)
 }
 
 // elect adds validators before it removes any, since the set must never be empty.
