@@ -63,6 +63,10 @@ func TestOrdinaryFieldsMakeOrdinaryFlags(t *testing.T) {
 	for _, flag := range []string{"duration", "grace"} {
 		_, err := signWith(flag, "3d")
 		require.EqualError(t, err, flag+`: "3d": want a duration of up to 292 years, such as 30s or 48h`)
+		_, err = signWith(flag, "3600")
+		require.EqualError(t, err, flag+`: "3600" has no unit, want a duration such as 30s or 48h`)
+		must(signWith(flag, "3600ns"))
+		must(signWith(flag, "0"))
 	}
 	require.Equal(t, spec.Args{"arbiter": "A"}, must(action.ReplaceAddresses(spec.Args{"arbiter": "a"}, markAddress)))
 }
