@@ -26,6 +26,9 @@ func TestBrowserChecksumAddresses(t *testing.T) {
 		p.click("#send button")
 		p.shows("#sent .bad", wrong[1])
 	}
+	p.fill("[data-field=to]", hex)
+	p.click("#send button")
+	p.shows("#sent", "may hide a typing mistake")
 	p.fill("[data-field=to]", checksummed)
 	p.click("#send button")
 	p.shows("#sent", "succeeded in block")

@@ -2,6 +2,7 @@ package app
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/synodkit/synod/chain"
@@ -80,24 +81,41 @@ func (a *App) CheckAction(action spec.Action, given spec.Args) (spec.Args, error
 
 // Unspendable returns the addresses among an action's arguments for which nobody can have a key.
 func (a *App) Unspendable(action spec.Action, given spec.Args) (found []string) {
-	check := func(text string) {
+	for _, text := range addressesIn(action, given) {
 		address, _ := a.hexAddress(text) // the name of a key needs no check
 		if key, ok := a.keyOf(address); ok && !spendable.Is(key) {
 			found = append(found, text)
 		}
 	}
+	return found
+}
+
+// WithoutChecksum returns the addresses among an action's arguments that are in hexadecimal, although
+// the program has a form with a checksum. Each is in the ledger's form, and is listed once.
+func (a *App) WithoutChecksum(action spec.Action, given spec.Args) (found []string) {
+	for _, text := range addressesIn(action, given) {
+		if key, ok := a.keyOf(text); ok && a.codec != nil {
+			found = append(found, a.Address(key))
+		}
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
+}
+
+// addressesIn returns the texts that stand for addresses among an action's arguments.
+func addressesIn(action spec.Action, given spec.Args) (texts []string) {
 	for _, f := range action.Fields {
 		if f.Kind == spec.Address {
-			check(given[f.Name])
+			texts = append(texts, given[f.Name])
 		}
 	}
 	if action.ReplaceAddresses != nil {
 		_, _ = action.ReplaceAddresses(given, func(text string) (string, error) { // CheckAction reports errors
-			check(text)
+			texts = append(texts, text)
 			return text, nil
 		})
 	}
-	return found
+	return texts
 }
 
 // hexQuery returns a query with its addresses in the form that the ledger reads.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/payment"
 	"github.com/synodkit/synod/internal/textfile"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -39,6 +40,9 @@ func (p *program) newSign(name string, action spec.Action) *cobra.Command {
 			account, err = askAccount(cmd.Context(), cmp.Or(w.Dir, "."), url, d.From.Address)
 			nonce = account.Next
 		}
+		if err == nil {
+			err = checkRecipients(cmd.Context(), w, d, url)
+		}
 		if err != nil {
 			return err
 		}
@@ -49,6 +53,14 @@ func (p *program) newSign(name string, action spec.Action) *cobra.Command {
 		return json.NewEncoder(p.stdout).Encode(api.NewSigned(raw))
 	}
 	return cmd
+}
+
+// checkRecipients asks the node at url, unless url is empty.
+func checkRecipients(ctx context.Context, w folder.Wallet, d folder.Draft, url string) error {
+	if url == "" {
+		return cmp.Or(w.CheckRecipients(ctx, nil, d))
+	}
+	return withNode(url, func(n *api.Client) error { return cmp.Or(w.CheckRecipients(ctx, n, d)) })
 }
 
 func (p *program) newSubmit() *cobra.Command {

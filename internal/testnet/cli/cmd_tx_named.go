@@ -56,6 +56,8 @@ func (o sendOptions) advise(err error) error {
 			o.nameFlag, taken.Name, taken.IDs)
 	}
 	switch {
+	case errors.Is(err, folder.ErrNodeBehind):
+		return fmt.Errorf("%w; if that transaction is lost, first repeat its own command with --%s", err, o.againFlag)
 	case !errors.Is(err, payment.ErrPending):
 		return err
 	case errors.Is(err, payment.ErrGap):

@@ -6,22 +6,27 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/cointest"
+	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/payment"
 	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/testnet/spec"
 )
 
 // interrupt ends a command at its first submission, which may reach the node.
@@ -126,6 +131,42 @@ func TestNamedPaymentNeitherBlocksNorReplacesAnother(t *testing.T) {
 	cancel()
 	assert.Contains(t, u.ok("tx show --node PORT "+rival), " pending")
 	u.fails(payBob+"PORT --payment-id late --timeout 1ms", "deadline")
+}
+
+// The command without a name has succeeded, so nobody would learn that its payment is lost.
+func TestNamedPaymentTakesNoNonceThatWentToAnotherNode(t *testing.T) {
+	u := &walletUser{T: t, app: paymentLedger(t, 1), dir: t.TempDir()}
+	u.ok("init --out DIR/net --nodes 1")
+	w := folder.OpenWallet(u.app, filepath.Join(u.dir, "net"))
+	g, err := home.ReadGenesis(w.Dir)
+	require.NoError(t, err)
+	args := spec.Args{"to": "bob", "amount": "5"}
+	d, err := w.Draft("send", "alice", args)
+	require.NoError(t, err)
+	synctest.Test(t, func(t *testing.T) {
+		node := &forgetfulNode{genesis: g.Hash()}
+		n, err := api.NewClient("http://127.0.0.1:1")
+		require.NoError(t, err)
+		n.HTTP().Transport = directHandler(func(w http.ResponseWriter, r *http.Request) {
+			switch r.URL.Path {
+			case "/ledger":
+				fmt.Fprintf(w, `{"genesis": %q, "version": 0, "rules": 1}`, g.Hash())
+			case "/simulate":
+				fmt.Fprint(w, `{}`)
+			default:
+				node.serve(w, r)
+			}
+		})
+		require.NoError(t, w.Send(t.Context(), n, folder.UnnamedPayment{Draft: d, Report: func([]byte, bool) error { return nil }}))
+
+		node.peer, node.taken = "another", nil
+		ctx, cancel := env.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err = w.SendOnce(ctx, n, folder.NamedPayment{Name: "a", Action: "send", From: "alice", Args: args})
+		require.Empty(t, node.taken)
+		require.ErrorIs(t, err, folder.ErrNodeBehind)
+		require.NotErrorIs(t, err, payment.ErrPending)
+	})
 }
 
 func TestUnnamedPaymentDoesNotMergeWithANamedOne(t *testing.T) {

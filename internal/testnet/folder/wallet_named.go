@@ -55,6 +55,7 @@ func (w Wallet) SendOnce(ctx context.Context, n *api.Client, p NamedPayment) (no
 			return w.signFor(*t.Version, d, nonce)
 		},
 		LockKey:    func(ctx context.Context) (io.Closer, error) { return awaitLock(ctx, d.From.File) },
+		Check:      func(ctx context.Context) (error, error) { return w.CheckRecipients(ctx, n, d) },
 		TakeTurn:   w.turnTaker(n, d.From),
 		Seen:       p.Seen,
 		KeepSigned: true,
@@ -63,7 +64,8 @@ func (w Wallet) SendOnce(ctx context.Context, n *api.Client, p NamedPayment) (no
 }
 
 // turnTaker returns a payment.Order.TakeTurn that shares the key's history with Send. Each then gives
-// its node the same time to learn of the other's transaction at another node.
+// its node the same time to learn of the other's transaction at another node, and then fails.
+// Send has reported its transaction as accepted, so nobody would notice that it has lost its nonce.
 func (w Wallet) turnTaker(n *api.Client, k Key) func(context.Context, uint64, chain.Hash) (bool, error) {
 	since := map[uint64]time.Time{} // by nonce
 	return func(ctx context.Context, nonce uint64, id chain.Hash) (bool, error) {
@@ -76,8 +78,11 @@ func (w Wallet) turnTaker(n *api.Client, k Key) func(context.Context, uint64, ch
 		}
 		h := w.history(k, status.Origin.Era)
 		isRival := func(s sentTransfer) bool { return !s.Named && s.holdsElsewhere(nonce, status.PeerID) }
-		if slices.ContainsFunc(h.entries, isRival) && env.Now(ctx).Sub(since[nonce]) < nonceWaits*noncePause {
-			return false, nil
+		if rival := slices.IndexFunc(h.entries, isRival); rival >= 0 {
+			if env.Now(ctx).Sub(since[nonce]) < nonceWaits*noncePause {
+				return false, nil
+			}
+			return false, behind(h.entries[rival])
 		}
 		h.put(sentTransfer{Hash: id, Nonce: nonce, Node: status.PeerID, Era: status.Origin.Era, Named: true})
 		return true, nil

@@ -33,6 +33,9 @@ type Order struct {
 	KeepSigned bool                                     // journal its transactions, for Outcome.Signed
 	SpareRival bool                                     // never outbid another wallet's transaction with its nonce
 
+	// Check is called before the payment takes a nonce. A refusal ends it, and another error is retried.
+	Check func(context.Context) (refusal, _ error)
+
 	// TakeTurn is called with the key's lock before a transaction leaves. While it returns false, the payment waits.
 	TakeTurn func(ctx context.Context, nonce uint64, id chain.Hash) (bool, error)
 }

@@ -5,7 +5,7 @@
 import { messageOf } from "../lib/api.js";
 import { html } from "../lib/dom.js";
 import { some } from "../lib/format.js";
-import { encodeValue, parseJSON, toHexAddress } from "../synod.js";
+import { encodeValue, parseJSON, toChecksumAddress } from "../synod.js";
 
 /** Returns a value that shows a type's shape. @param {Types} types @param {string} name @returns {unknown} */
 function example(types, name) {
@@ -42,11 +42,14 @@ export function checkedDigits(text, label, signed = false) {
   throw new Error(`${label}: digits only, such as 1000${signed ? " or -5" : ""}`);
 }
 
-/** Returns the address that a text gives or names. @param {string} text @param {string} label @param {NamedAccount[]} accounts */
+/**
+ * Returns the address that a text gives or names. Only one that was typed in hexadecimal stays so, for the module to check.
+ * @param {string} text @param {string} label @param {NamedAccount[]} accounts
+ */
 function checkedAddress(text, label, accounts) {
   const known = accounts.find(({ name }) => name === text);
-  if (known) return known.address;
-  if (/^(synod1|[0-9a-f]{64}$)/i.test(text)) return toHexAddress(text, label);
+  if (known) return toChecksumAddress(known.address);
+  if (/^(synod1|[0-9a-f]{64}$)/i.test(text)) return text;
   throw new Error(`${label}: ${text ? `"${text}" is no known account` : "it is empty"}; give ${some(accounts.map(({ name }) => name), 12)}, ` +
     "or an address that begins with synod1 or has 64 hexadecimal digits");
 }
