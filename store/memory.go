@@ -14,31 +14,39 @@ import (
 // Memory is a Store in memory, for tests, examples and simulations. Every batch takes effect in Apply and its ticket is done at once.
 // In a simulation Apply is a step, Get and Scan are not. Nothing outlives the process; [Memory.Reopen] stands for a restart.
 type Memory struct {
-	mu      sync.Mutex // serialises writers. Not a Var: Get and Scan have no context to read one by
-	image   atomic.Pointer[Image]
+	mu      sync.Mutex // guards draft. Not a Var: Get and Scan have no context to read one by
+	draft   draft
 	closed  atomic.Bool
 	applied *stm.Var[uint64] // batches
+	done    *Ticket          // of every batch
 }
 
 // NewMemory is an empty store.
 func NewMemory() *Memory { return newMemory(Image{}) }
 
 func newMemory(i Image) *Memory {
-	m := &Memory{applied: stm.NewVar(uint64(0)).Label("store applied")}
-	m.image.Store(&i)
-	return m
+	return &Memory{draft: draftOf(i), applied: stm.NewVar(uint64(0)).Label("store applied"), done: DoneTicket(nil)}
+}
+
+// image returns the present content, which later batches leave alone.
+func (m *Memory) image() Image {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.draft.image()
 }
 
 // Reopen is another store with the same content, as a process finds it after a restart; m may be closed or, as after a kill,
 // open.
-func (m *Memory) Reopen() *Memory { return newMemory(*m.image.Load()) }
+func (m *Memory) Reopen() *Memory { return newMemory(m.image()) }
 
 // Get implements Store.
 func (m *Memory) Get(key []byte) ([]byte, error) {
 	if m.closed.Load() {
 		return nil, ErrClosed
 	}
-	value, ok := m.image.Load().Get(key)
+	m.mu.Lock()
+	value, ok := m.draft.get(key)
+	m.mu.Unlock()
 	if !ok {
 		return nil, ErrNotFound
 	}
@@ -52,7 +60,7 @@ func (m *Memory) Scan(from, to []byte) iter.Seq2[Entry, error] {
 			yield(Entry{}, ErrClosed)
 			return
 		}
-		for e := range m.image.Load().Scan(from, to) {
+		for e := range m.image().Scan(from, to) {
 			if m.closed.Load() {
 				yield(Entry{}, ErrClosed)
 				return
@@ -80,9 +88,8 @@ func (m *Memory) Apply(ctx context.Context, b *Batch, d Durability) (*Ticket, er
 	if m.closed.Load() {
 		return nil, ErrClosed
 	}
-	image := m.image.Load().With(b.Ops())
-	m.image.Store(&image)
-	return DoneTicket(nil), nil
+	m.draft.apply(b.Ops())
+	return m.done, nil
 }
 
 // Close implements Store.

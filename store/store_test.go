@@ -58,6 +58,25 @@ func TestBatch(t *testing.T) {
 		[]string{Queued.String(), Visible.String(), Written.String(), Durable.String(), Durability(9).String()})
 }
 
+func TestReopenedMemoryIsIndependent(t *testing.T) {
+	put := func(m *Memory, value string) {
+		b := new(Batch)
+		b.Put([]byte("key"), []byte(value))
+		_, err := m.Apply(t.Context(), b, Durable)
+		require.NoError(t, err)
+	}
+	first := NewMemory()
+	put(first, "shared")
+	second, third := first.Reopen(), first.Reopen()
+	put(first, "first")
+	put(second, "second")
+	for want, m := range map[string]*Memory{"first": first, "second": second, "shared": third} {
+		got, err := m.Get([]byte("key"))
+		require.NoError(t, err)
+		require.Equal(t, want, string(got))
+	}
+}
+
 func TestScanOfMemoryEndsWhenItIsClosed(t *testing.T) {
 	m, b := NewMemory(), new(Batch)
 	b.Put([]byte("a"), nil)
