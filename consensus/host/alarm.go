@@ -14,6 +14,8 @@ import (
 // set again. Unlike env.Reached, it does not cost a timer each time the host waits.
 type alarm struct{ at *stm.Var[time.Time] } // zero once it has rung
 
+func newAlarm(label string) alarm { return alarm{stm.NewVar(time.Time{}).Label(label)} }
+
 func (a alarm) run(ctx context.Context) error {
 	for {
 		err := stm.Do(ctx, func(tx *stm.Tx) error {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -20,6 +19,7 @@ type (
 type appTask struct {
 	job    *stm.Var[job]
 	result *stm.Var[jobResult]
+	alarm  alarm // for the next look
 
 	// These belong to the host's task.
 	busy     string        // what the application does, or empty
@@ -32,17 +32,16 @@ type appTask struct {
 const lookEvery = time.Second
 
 func newAppTask(name string) *appTask {
-	return &appTask{job: stm.NewVar[job](nil).Label(name + " job"), result: stm.NewVar[jobResult](nil).Label(name + " job result")}
+	return &appTask{
+		job:    stm.NewVar[job](nil).Label(name + " job"),
+		result: stm.NewVar[jobResult](nil).Label(name + " job result"),
+		alarm:  newAlarm(name + " job alarm"),
+	}
 }
 
 func (a *appTask) run(ctx context.Context) error {
 	for {
-		next, err := stm.Query(ctx, func(tx *stm.Tx) job {
-			next := a.job.Get(tx)
-			tx.Check(next != nil)
-			a.job.Set(tx, nil)
-			return next
-		})
+		next, err := stm.Atomically(ctx, a.takeJob)
 		if err != nil {
 			return err
 		}
@@ -59,14 +58,22 @@ func (a *appTask) run(ctx context.Context) error {
 	}
 }
 
+// takeJob waits with ErrRetry, which is cheaper than the panic of Check.
+func (a *appTask) takeJob(tx *stm.Tx) (job, error) {
+	next := a.job.Get(tx)
+	if next == nil {
+		return nil, stm.ErrRetry
+	}
+	a.job.Set(tx, nil)
+	return next, nil
+}
+
 func (a *appTask) free() bool { return a.busy == "" }
 
 // start stages a job. The task must be free.
 func (a *appTask) start(what string, j job) { a.busy, a.staged, a.worked = what, j, 0 }
 
-func (a *appTask) lookDue(tx *stm.Tx) bool {
-	return !a.free() && env.Reached(tx, a.lookedAt.Add(lookEvery))
-}
+func (a *appTask) lookDue(tx *stm.Tx) bool { return !a.free() && a.alarm.rung(tx) }
 
 // look is called whenever the host wakes, and counts the time since the last call towards the job.
 func (a *appTask) look(now time.Time) {
@@ -77,6 +84,9 @@ func (a *appTask) look(now time.Time) {
 func (a *appTask) publish(tx *stm.Tx) {
 	if a.staged != nil {
 		a.job.Set(tx, a.staged)
+	}
+	if !a.free() {
+		a.alarm.ringBy(tx, a.lookedAt.Add(lookEvery))
 	}
 }
 

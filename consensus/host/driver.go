@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host/internal/bodies"
@@ -98,6 +97,7 @@ func (d *factDriver) runFromStore(ctx context.Context, shared *snapshot.Keeper) 
 		saver.start(s)
 		s.Go("application", parts.task.run)
 		s.Go("alarm", parts.alarm.run)
+		s.Go("job alarm", parts.task.alarm.run)
 		if d.traits.Version > 0 {
 			s.Go("versions", d.versions.run)
 		}
@@ -125,7 +125,7 @@ func (d *factDriver) open(ctx context.Context, shared *snapshot.Keeper) (*lastin
 		},
 		task: newAppTask(d.name), pacemaker: pace, requests: d.newRequestTimer(&pace.delays), replan: new(planFlag),
 		versions: d.versions, notes: map[string]string{},
-		alarm: alarm{stm.NewVar(time.Time{}).Label(d.name + " alarm")},
+		alarm: newAlarm(d.name + " alarm"),
 	}
 	// A killed process may have left records that are readable and not synced. Stored votes are about
 	// to be sent, so they must survive a power loss.

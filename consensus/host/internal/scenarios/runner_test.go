@@ -74,6 +74,27 @@ func TestRulesMustNotBeAheadOfTheLog(t *testing.T) {
 	})
 }
 
+// slowBuilder takes half a minute to prepare a payload.
+type slowBuilder struct{ *toyApp }
+
+func (a slowBuilder) Prepare(ctx context.Context, height uint64, room int) ([]byte, error) {
+	if err := env.Sleep(ctx, 30*time.Second); err != nil {
+		return nil, err
+	}
+	return a.toyApp.Prepare(ctx, height, room)
+}
+
+// A long gap between two events counts as a pause of the process, so the host has to wake by itself.
+func TestLongJobCountsInFullWithoutOtherEvents(t *testing.T) {
+	withToys(t, sendingToy(rule.Host, host.Build{Height: 1}), func(n *toyNet) {
+		x := n.nodes[0]
+		x.config.App, x.config.Pace.First = slowBuilder{x.app}, 5*time.Second
+		n.start(0)
+		n.sleep(time.Minute)
+		n.Contains(n.status(0).Waiting, "a block has taken 30s")
+	})
+}
+
 // learnFirst gives replica 4 the first decision, and returns the error with which that stops it.
 func (n *toyNet) learnFirst() error {
 	n.start(4)
