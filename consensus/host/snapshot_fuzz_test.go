@@ -118,8 +118,7 @@ func FuzzSnapshotOffer(f *testing.F) {
 }
 
 func FuzzStreamMeta(f *testing.F) {
-	at, err := decisions.Tip{Height: 5, Start: 1, Rotation: unevenRotation(f)}.Encode()
-	require.NoError(f, err)
+	at := decisions.Tip{Height: 5, Start: 1, Rotation: unevenRotation(f)}.Encode()
 	seed, err := chain.Marshal(sharedMeta{Tip: at, Before: at, Bodies: bodiesDigest(new(decisions.Decision))})
 	require.NoError(f, err)
 	_, decoded, err := decodeSharedMeta(seed)
@@ -132,8 +131,7 @@ func FuzzStreamMeta(f *testing.F) {
 			return
 		}
 		require.Less(t, at.Rotation.Next().Leader(), at.Members().Len())
-		stored, err := at.Encode() // a replica stores the tip of a fetched snapshot, and restarts from it
-		require.NoError(t, err)
+		stored := at.Encode() // a replica stores the tip of a fetched snapshot, and restarts from it
 		again, err := decisions.DecodeTip(stored)
 		require.NoError(t, err)
 		require.Equal(t, at.Rotation, again.Rotation)

@@ -79,8 +79,7 @@ func TestApplicationMustReturnAViewOrAnError(t *testing.T) {
 }
 
 func TestLegacySnapshotWithADamagedPartIsRefused(t *testing.T) {
-	tip, err := decisions.Tip{Height: 9, Start: 1, Rotation: unevenRotation(t)}.Encode()
-	require.NoError(t, err)
+	tip := decisions.Tip{Height: 9, Start: 1, Rotation: unevenRotation(t)}.Encode()
 	hash := chain.HashOf([]byte("state"))
 	manifest, err := chain.Marshal(legacySnapshot{Tip: tip, Data: hash[:]})
 	require.NoError(t, err)

@@ -31,8 +31,7 @@ func FuzzStoredTip(f *testing.F) {
 		Cluster: chain.Hash{1}, Height: 9, Value: chain.Hash{2}, State: chain.Hash{3}, Epoch: 1, Start: 7,
 		Rotation: unevenRotation(f), Accused: map[consensus.ID]bool{"\xff\x00": true},
 	}
-	raw, err := want.Encode()
-	require.NoError(f, err)
+	raw := want.Encode()
 	got, err := decisions.DecodeTip(raw)
 	require.NoError(f, err)
 	require.Equal(f, want, got)

@@ -3,6 +3,8 @@ package decisions
 import (
 	"context"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -120,10 +122,35 @@ func TestDamagedDigestsAreRefused(t *testing.T) {
 	require.ErrorContains(t, read(tip.State[:], other), "corrupt")
 }
 
+// DecodeTip accepts only what chain.Marshal writes, which is what all releases have stored.
+func TestTipIsDecodedAsItWasEncoded(t *testing.T) {
+	for _, size := range []int{1, 23, 24, 300} { // the head of a list grows at 24 and at 256
+		var members []consensus.Member
+		accused := map[consensus.ID]bool{}
+		for i := range size {
+			id := consensus.ID(strings.Repeat("\xff", i%40) + strconv.Itoa(i))
+			members = append(members, consensus.Member{ID: id, Weight: 1 << (i % 34)})
+			if i%2 == 1 {
+				accused[id] = true
+			}
+		}
+		set, err := consensus.NewSet(members...)
+		require.NoError(t, err)
+		for _, strictSince := range []uint64{0, 5} {
+			want := Tip{
+				Cluster: chain.Hash{1}, Height: 1 << 40, Value: chain.Hash{2}, State: chain.Hash{3}, Epoch: 300, Start: 70_000,
+				Rotation: set.Rotation().After(7), Accused: accused, StrictSince: strictSince,
+			}
+			got, err := DecodeTip(want.Encode())
+			require.NoError(t, err)
+			require.Equal(t, want, got)
+		}
+	}
+}
+
 func TestDamagedTipIsRefused(t *testing.T) {
 	l, _ := reopen(t, store.NewMemory())
-	valid, err := l.Tip().Encode()
-	require.NoError(t, err)
+	valid := l.Tip().Encode()
 	for name, damage := range map[string]func(*storedTip){
 		"cluster": func(r *storedTip) { r.Cluster = append(r.Cluster, 0) },
 		"value":   func(r *storedTip) { r.Value = append(r.Value, 0) },

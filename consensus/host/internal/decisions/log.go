@@ -128,21 +128,13 @@ func (l *Log) Unwanted(height uint64) { l.unwanted = height }
 func (l *Log) KeepFrom(height uint64) { l.keepFrom = height }
 
 // Advance records that d is applied, and prunes the decisions that are older than Config.Keep.
-func (l *Log) Advance(ctx context.Context, d *Decision, after Tip) error {
-	raw, err := after.Encode()
-	if err != nil {
-		return err
-	}
+func (l *Log) Advance(ctx context.Context, d *Decision, after Tip) (err error) {
 	space, held, b := l.config.Space, &l.held, new(store.Batch)
 	if l.config.StoreRecentTips {
-		before, err := l.tip.Encode()
-		if err != nil {
-			return err
-		}
-		b.PutShared(space.Key(records.RecentTips, l.tip.Height%2), before)
+		b.PutShared(space.Key(records.RecentTips, l.tip.Height%2), l.tip.Encode())
 	}
 	l.tip, l.digests = after, l.digests.Then(after)
-	b.PutShared(space.Key(records.Tip), raw)
+	b.PutShared(space.Key(records.Tip), after.Encode())
 	if l.config.StoreDigests {
 		b.PutShared(space.Key(records.Digests), l.digests.encode())
 	}
@@ -166,14 +158,10 @@ func (l *Log) Advance(ctx context.Context, d *Decision, after Tip) error {
 
 // Jump makes at the stored tip, and drops the decisions before it and the rules' state of an epoch that
 // it leaves. It must precede Load. decision is that of at, or empty.
-func (l *Log) Jump(ctx context.Context, at Tip, decision []byte) error {
+func (l *Log) Jump(ctx context.Context, at Tip, decision []byte) (err error) {
 	space, before, b := l.config.Space, l.tip, new(store.Batch)
 	at.Epoch = max(at.Epoch, wire.InEra(at.Epoch, wire.Era(before.Epoch))) // without a decision, it has no era
-	raw, err := at.Encode()
-	if err != nil {
-		return err
-	}
-	b.PutShared(space.Key(records.Tip), raw)
+	b.PutShared(space.Key(records.Tip), at.Encode())
 	if len(decision) > 0 {
 		b.PutShared(space.Key(records.Decisions, at.Height), decision)
 	}
@@ -221,12 +209,9 @@ func (l *Log) StoreEpochTip(ctx context.Context) error {
 	if l.tip.Start != l.tip.Height+1 {
 		return nil
 	}
-	raw, err := l.tip.Encode()
-	if err == nil {
-		b := new(store.Batch)
-		b.Put(l.config.Space.Key(records.EpochTips, l.tip.Height), raw)
-		_, err = l.config.Space.Apply(ctx, b, store.Queued)
-	}
+	b := new(store.Batch)
+	b.Put(l.config.Space.Key(records.EpochTips, l.tip.Height), l.tip.Encode())
+	_, err := l.config.Space.Apply(ctx, b, store.Queued)
 	return err
 }
 
