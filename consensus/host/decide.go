@@ -109,7 +109,9 @@ func (c *decider) citedFacts(cites []Citation) (facts []wire.Fact) {
 		if slices.Contains(cites[:i], cite) {
 			continue
 		}
-		for _, f := range c.gate.Cited(cite.key()) {
+		cited := c.gate.Cited(cite.key())
+		facts = slices.Grow(facts, len(cited))
+		for _, f := range cited {
 			facts = append(facts, f.Fact)
 		}
 	}
@@ -248,6 +250,9 @@ func (c *decider) force(b *bodies.Body) {
 
 // plan asks for the bodies that the rules have decided, and returns the next decision or nil.
 func (c *decider) plan() (_ *decisions.Decision, err error) {
+	if !c.waiting() { // as in most plans, which need not pay for the sorting
+		return c.next, nil
+	}
 	for _, height := range slices.Sorted(maps.Keys(c.decides)) {
 		needBodies(c.bodies, c.decides[height].Bodies)
 	}

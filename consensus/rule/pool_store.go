@@ -47,21 +47,20 @@ func (p *Pool[S, V]) save(w *delta) {
 		return
 	}
 	w.put(p.name, p.floorKey(), p.places.Put(w.scratch(), unsafe.Pointer(p.newlow)))
-	for _, slot := range p.mine() {
-		if p.limits.Below(slot, *p.newlow) {
-			key, _ := p.factKey(w, slot)
-			w.forget(p.name, key)
-		}
+	for _, slot := range p.mine(p.newlow) {
+		key, _ := p.factKey(w, slot)
+		w.forget(p.name, key)
 	}
 }
 
 // mine are the slots in which the process itself has spoken, in the order of their bytes.
-func (p *Pool[S, V]) mine() (slots []S) {
+// Unless floor is nil, it returns only those below that.
+func (p *Pool[S, V]) mine(floor *S) (slots []S) {
 	if !p.author() {
 		return nil
 	}
 	p.slots.each(func(c *column[S, V]) {
-		if c.spoke[p.sp.self] > 0 {
+		if c.spoke[p.sp.self] > 0 && (floor == nil || p.limits.Below(c.slot, *floor)) {
 			slots = append(slots, c.slot)
 		}
 	})
@@ -107,7 +106,7 @@ func (p *Pool[S, V]) storedFact(rec record) (f Fact[S, V], ok bool) {
 // again are the persisted facts and the process's own, to be said once more after a restart: others may have missed them.
 func (p *Pool[S, V]) again() (ms []Message) {
 	p.others(p.persisted(), func(f Fact[S, V]) { ms = append(ms, Message{p.sp.self, All, p.wrap(f)}) })
-	for _, slot := range p.mine() {
+	for _, slot := range p.mine(nil) {
 		v, _ := p.Own(&Tx{}, slot)
 		ms = append(ms, Message{p.sp.self, All, p.wrap(Fact[S, V]{Author: p.sp.self, Slot: slot, Value: v})})
 	}

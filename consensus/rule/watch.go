@@ -145,6 +145,9 @@ func (m *module) rebind(a *armed) {
 		a.resize(n)
 		return
 	}
+	if n == 0 && len(a.guards) == 0 { // most domains are empty most of the time
+		return
+	}
 	old := a.guards
 	a.guards, a.spare = append(a.spare[:0], make([]*watcher, n)...), old
 	a.carry(func(from, to int) { a.guards[to], old[from] = old[from], nil })

@@ -44,3 +44,11 @@ func (r *reader) sized() []byte { return r.take(r.number(4)) }
 func appendSized(b, field []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(b, uint32(len(field))), field...)
 }
+
+// sizedBytes returns how many bytes appendSized adds for the fields.
+func sizedBytes(fields ...[]byte) (n int) {
+	for _, field := range fields {
+		n += 4 + len(field)
+	}
+	return n
+}

@@ -58,7 +58,7 @@ type Fact struct {
 
 // Describe returns a fact of this pool with its view and the hashes of its bodies.
 func (k *Kind) Describe(w wire.Fact) *Fact {
-	b := k.Slot.Append(make([]byte, 0, 64), w.Slot)
+	b := k.Slot.Append(make([]byte, 0, wire.StatementBytes), w.Slot)
 	both := string(k.Value.Append(b, w.Value))
 	f := &Fact{Fact: w, Kind: k, View: k.View(w.Slot), slot: both[:len(b)], value: both[len(b):]}
 	if k.Bodies != nil {

@@ -83,7 +83,8 @@ func NewQueue(label string, peerBytesMax int) Queue {
 
 // Put adds input, or returns stm.ErrRetry if its peer has no room.
 func (q Queue) Put(tx *stm.Tx, in Input) error {
-	peers := slices.Clone(q.peers.Get(tx))
+	was := q.peers.Get(tx)
+	peers := append(make(Arrivals, 0, len(was)+1), was...)
 	i := slices.IndexFunc(peers, func(p peerQueue) bool { return p.newest.Peer == in.Peer })
 	if i < 0 {
 		i, peers = len(peers), append(peers, peerQueue{})
