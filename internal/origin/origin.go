@@ -45,6 +45,12 @@ func Load(st store.Store) (Origin, error) {
 	return own, err
 }
 
+// Era returns the era of [Load].
+func Era(st store.Store) (uint64, error) {
+	latest, err := Load(st)
+	return latest.Era, err
+}
+
 // LoadOwn is like [Load], but ignores [Gate.AdoptEra]. A node checks its peers against this origin,
 // so that no peer's word can turn the check off.
 func LoadOwn(st store.Store) (Origin, error) {

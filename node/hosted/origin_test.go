@@ -18,14 +18,14 @@ import (
 
 const finalShapes = "tendermint raft mysticeti gasper grandpa-babe"
 
-// beginEra restores machines that are down from a backup, and starts them. With era 0, a log keeps its era.
+// beginEra restores machines that are down from a backup, and starts them.
 func (c *cluster) beginEra(backup []byte, era uint64, who ...int) {
 	p := protocol(c.name)
 	if isGadget(c.name) {
 		p = grandpa.Protocol()
 	}
 	for _, i := range who {
-		cfg := recovery.Config{Genesis: c.Genesis, Key: c.At[i].Key, Protocol: p, Stopped: env.Now(c.Ctx), Unsafe: true, Era: era, KeepEra: true}
+		cfg := recovery.Config{Genesis: c.Genesis, Key: c.At[i].Key, Protocol: p, Stopped: env.Now(c.Ctx), Unsafe: true, Era: era}
 		c.NoError(c.Rejoin(i, backup, cfg))
 	}
 	c.Start(who...)

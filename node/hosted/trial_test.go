@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/p2p"
@@ -120,6 +121,18 @@ func TestClaimOfARestoreStopsTheStoresThatCanFollowIt(t *testing.T) {
 	})
 }
 
+// restoreWithoutAnEra is beginEra as v0.8.0 ran it for a log, whose origin then had era 0.
+func (c *cluster) restoreWithoutAnEra(backup []byte, who ...int) {
+	c.BeforeStart = func(_ int, cfg *config) {
+		begun, err := origin.LoadOwn(cfg.Store)
+		c.NoError(err)
+		begun.Era = 0
+		c.NoError(begun.Save(c.Ctx, cfg.Store))
+	}
+	c.beginEra(backup, 1, who...)
+	c.BeforeStart = nil
+}
+
 // Node 3 has seen later elections.
 func TestLogWithoutAnEraRefusesConflictingBlocks(t *testing.T) {
 	long.SkipUnlessWide(t)
@@ -131,7 +144,7 @@ func TestLogWithoutAnEraRefusesConflictingBlocks(t *testing.T) {
 			c.goOn(0, 1, 2, 3)
 		}
 		c.Crash(0, 1, 2, 3)
-		c.beginEra(backup, 0, 0, 1, 2)
+		c.restoreWithoutAnEra(backup, 0, 1, 2)
 		c.goOn(0, 1, 2)
 		c.Start(3)
 		c.Sleep(10 * time.Second)
@@ -144,7 +157,7 @@ func TestLogWithoutAnEraTakesTheBlocksOfSurvivors(t *testing.T) {
 	simulate(t, "raft zab kraft", func(c *cluster) {
 		backup := c.oldBackup(0, 1, 2, 3)
 		c.Crash(2, 3)
-		c.beginEra(backup, 0, 2, 3)
+		c.restoreWithoutAnEra(backup, 2, 3)
 		c.goOn(0, 1, 2, 3)
 	})
 }

@@ -39,13 +39,17 @@ func (c Config) adopt(ctx context.Context, st store.Store) error {
 	if e.producer != nil { // it may have signed in any slot until it stopped
 		err = e.producer(ctx, st, c.Key.Public(), c.Genesis.SlotAt(c.latestClock()))
 	}
+	var era uint64
 	if err == nil && e.protocol != nil {
-		err = c.adoptVotes(ctx, st, e.protocol)
+		era, err = c.chooseEra(ctx, st, e.protocol)
+	}
+	if err == nil && e.protocol != nil {
+		err = c.adoptVotes(ctx, st, e.protocol, era)
 	}
 	// Only a restart of all members begins another history, whose nodes must stay apart from the old
 	// one's. The origin names the era and the final block that adoptVotes has left.
-	if err == nil && e.protocol != nil && c.Unsafe {
-		err = c.saveOrigin(ctx, st, e.protocol)
+	if err == nil && era > 0 {
+		err = c.saveOrigin(ctx, st, e.protocol, era)
 	}
 	if errors.Is(err, host.ErrNeedsRestart) {
 		return fmt.Errorf("%w; stop all members and restore each from the same checkpoint with Config.Unsafe: %w",
@@ -55,7 +59,7 @@ func (c Config) adopt(ctx context.Context, st store.Store) error {
 }
 
 // adoptVotes lets a protocol of the host recover, and checks that the chain is recent enough for its shape.
-func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol) error {
+func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol, era uint64) error {
 	_, traits := p.Describe()
 	// The age of a log matters only if the member continues from it. Without a hook, host.Recover deletes
 	// the log or refuses, and a key outside the genesis has never voted in one.
@@ -70,8 +74,8 @@ func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol)
 		return err
 	}
 	member := c.recoverConfig(st, ends.Tip)
-	if member.Era, err = c.chooseEra(ctx, st, p); err != nil {
-		return err
+	if !traits.Log { // the host refuses an era that the protocol does not sign
+		member.Era = era
 	}
 	final, err := host.Recover(ctx, p, member)
 	if err != nil || traits.Log { // a log continues with the term and the vote of the checkpoint's member

@@ -8,21 +8,28 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/recovery"
 )
 
 func TestChoiceOfEra(t *testing.T) {
+	t.Run("tendermint", func(t *testing.T) { testChoiceOfEra(t, tendermint.Protocol()) })
+	t.Run("raft", func(t *testing.T) { testChoiceOfEra(t, raft.Protocol()) })
+}
+
+func testChoiceOfEra(t *testing.T, p host.Protocol) {
 	const refused = 0
-	simulateForeign(t, tendermint.Protocol(), func(c *foreignCluster) {
+	simulateForeign(t, p, func(c *foreignCluster) {
 		rejoin := func(ctx context.Context, cfg recovery.Config) uint64 {
 			st := restoredCopy(ctx, t, c.At[0].Store)
 			if err := recovery.Rejoin(ctx, st, cfg); err != nil {
 				require.ErrorIs(c, err, host.ErrEra)
 				return refused
 			}
-			era, err := host.StoredEra(st)
+			era, err := origin.Era(st)
 			c.Must(err)
 			return era
 		}
@@ -41,7 +48,6 @@ func TestChoiceOfEra(t *testing.T) {
 			{file: "7\nera 3\n", given: 3, want: refused},
 			{file: "7\nera 3\n", given: 9, want: 9},
 			{given: 1, want: 1},
-			{given: 1 << 24, want: refused},
 		} {
 			files := process.MemoryFiles{"guard": []byte(test.file), "guard.backup": []byte(test.copied)}
 			if test.file == "" {
@@ -59,17 +65,26 @@ func TestChoiceOfEra(t *testing.T) {
 		unguarded := c.configOf(0, true)
 		unguarded.Era = 0
 		require.EqualValues(c, refused, rejoin(c.Ctx, unguarded))
+	})
+}
+
+func TestCheckpointShowsAUsedEra(t *testing.T) {
+	simulateForeign(t, tendermint.Protocol(), func(c *foreignCluster) {
+		rejoin := func(era uint64) error {
+			cfg := c.configOf(0, true)
+			cfg.Era = era
+			return recovery.Rejoin(c.Ctx, restoredCopy(c.Ctx, t, c.At[0].Store), cfg)
+		}
 
 		// An era is used from the first start on, even if nothing is decided in it.
 		saved := c.Checkpoint(0)
 		c.Crash(c.All()...)
-		cfg := c.configOf(0, true)
-		c.Must(c.Rejoin(0, saved, cfg))
+		c.Must(c.Rejoin(0, saved, c.configOf(0, true)))
 		c.Start(0)
 		c.Sleep(time.Second)
-		require.EqualValues(c, refused, rejoin(c.Ctx, cfg))
-		cfg.Era = 2
-		require.EqualValues(c, 2, rejoin(c.Ctx, cfg))
+		require.ErrorIs(c, rejoin(1), host.ErrEra)
+		require.NoError(c, rejoin(2))
+		require.ErrorIs(c, rejoin(1<<24), host.ErrEra, "a signature has no room for it")
 
 		st := restoredCopy(c.Ctx, t, c.At[0].Store)
 		for range 2 {

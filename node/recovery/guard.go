@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/store"
 )
@@ -29,7 +30,7 @@ func OpenGuard(ctx context.Context, path string, st store.Store, validator sign.
 }
 
 func guardConfig(path string, st store.Store, validator sign.PublicKey) process.GuardConfig {
-	return process.GuardConfig{File: path, Store: st, Key: process.ValidatorKey(validator)}
+	return process.GuardConfig{File: path, Store: st, Key: process.ValidatorKey(validator), Era: origin.Era}
 }
 
 // Run advances the generation every two seconds and once more when ctx ends, which makes copies of

@@ -1,6 +1,7 @@
 package recovery_test
 
 import (
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,22 +33,31 @@ func TestEraThatNeverRanCanBeCorrected(t *testing.T) {
 	})
 }
 
-func TestLogBeginsAnEraUnlessItsSourceGoesOn(t *testing.T) {
+func TestLogBeginsAnEraAboveItsCheckpoints(t *testing.T) {
 	simulateForeign(t, raft.Protocol(), func(c *foreignCluster) {
-		for _, test := range []struct {
-			before, given, want uint64
-			keep                bool
-		}{{want: 1}, {keep: true}, {given: 5, keep: true, want: 5}, {before: 5, want: 6}, {before: 5, given: 2, want: 6}} {
+		rejoin := func(before, given uint64) (origin.Origin, error) {
 			st := restoredCopy(c.Ctx, t, c.At[0].Store)
-			c.Must(origin.Origin{Era: test.before}.Save(c.Ctx, st))
+			c.Must(origin.Origin{Era: before}.Save(c.Ctx, st))
 			cfg := c.configOf(0, true)
-			cfg.Era = test.given
-			cfg.KeepEra = test.keep
-			c.Must(recovery.Rejoin(c.Ctx, st, cfg))
-			got, err := origin.Load(st)
+			cfg.GuardFile = "guard"
+			cfg.Era = given
+			files := process.MemoryFiles{"guard": []byte("7\n")}
+			if err := recovery.Rejoin(files.Mount(c.Ctx), st, cfg); err != nil {
+				return origin.Origin{}, err
+			}
+			_, err := recovery.OpenGuard(files.Mount(c.Ctx), "guard", st, cfg.Key.Public())
 			c.Must(err)
-			require.Equal(c, test.want, got.Era, "%+v", test)
+			_, _, err = process.UsedEra(files.Mount(c.Ctx), "guard")
+			c.Must(err)
+			return origin.Load(st)
+		}
+		for _, given := range []uint64{0, 6, math.MaxUint64} {
+			got, err := rejoin(5, given)
+			c.Must(err)
+			require.Equal(c, max(given, 6), got.Era)
 			require.True(c, got.HasBlock())
 		}
+		_, err := rejoin(5, 5)
+		require.ErrorIs(c, err, host.ErrEra)
 	})
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -14,7 +15,13 @@ import (
 func TestRestoresOfAllMembersReuseNoEra(t *testing.T) {
 	long.SkipUnlessWide(t)
 	t.Parallel()
-	dir, folders := initFolders(t, 1, "--consensus", "tendermint")
+	for _, protocol := range []string{"tendermint", "raft"} {
+		t.Run(protocol, func(t *testing.T) { testRestoresReuseNoEra(t, protocol) })
+	}
+}
+
+func testRestoresReuseNoEra(t *testing.T, protocol string) {
+	dir, folders := initFolders(t, 1, "--consensus", protocol)
 	saved := filepath.Join(t.TempDir(), "saved")
 	mustRun(t, "up", "--data-dir", dir, "--until-block", "1")
 	mustRun(t, "backup", "--home", folders[0], "--out", saved)
@@ -37,13 +44,16 @@ func TestRestoresOfAllMembersReuseNoEra(t *testing.T) {
 	mustRun(t, append(restore, "--era", "2")...)
 }
 
-func TestRestoreOfALogFromAFileBeginsAnEra(t *testing.T) {
+func TestRestoreOfALogFromANodeBeginsAnEra(t *testing.T) {
 	t.Parallel()
-	dir, folders := initFolders(t, 1, "--consensus", "raft")
-	saved := filepath.Join(t.TempDir(), "saved")
+	dir, folders := initFolders(t, 2, "--consensus", "raft")
 	mustRun(t, "up", "--data-dir", dir, "--until-block", "1")
-	mustRun(t, "backup", "--home", folders[0], "--out", saved)
-	status, _, stderr := command(t.Context(), "store", "restore", "--home", saved, "--from", filepath.Join(saved, checkpointFile), "--unsafe-allow-old")
+	survivor := spawn(t, folders[0])
+	restore := []string{"store", "restore", "--home", folders[1], "--node", survivor.ready.HTTP, "--unsafe-allow-old", "--replace"}
+	status, _, stderr := command(t.Context(), restore...)
 	require.Zero(t, status, stderr)
 	require.Contains(t, stderr, "begins era 1")
+
+	require.NoError(t, os.Remove(folder.GuardFile(folders[1])))
+	mustFail(t, "repeat this command with --era", restore...)
 }
