@@ -34,10 +34,23 @@ func TestCatchUpSaysWhyItTakesNoSnapshot(t *testing.T) {
 		manual := func(c *settings) { c.CatchUp.Manual = true }
 		r.ErrorIs(r.obstacle(r.open(manual)), errNeedsPin)
 		r.NoError(r.obstacle(r.open(manual, pinBlock(first))))
+	})
+}
 
-		archive := r.open()
-		r.grow(archive, first)
-		r.ErrorContains(r.obstacle(archive), "keeps all blocks")
+func TestNoPinDeletesTheBlocksOfAnArchive(t *testing.T) {
+	runRig(t, func(r *rig) {
+		blocks := branchAfter(r.genesis.Tip(), 2, "")
+		obstacle := func(options ...option) error {
+			n := r.open(options...)
+			r.grow(n, blocks[0])
+			return r.obstacle(n)
+		}
+		noPin := func(*settings) {}
+		for _, pin := range []option{noPin, pinBlock(blocks[1]), pinFrom(blocks[1].Header.Hash()), pinValidators(epochOf(4, 5))} {
+			r.ErrorIs(obstacle(pin), errArchive)
+			r.ErrorIs(obstacle(pin, func(c *settings) { c.CatchUp.Manual = true }), errArchive)
+			r.NoError(obstacle(pin, retaining))
+		}
 	})
 }
 

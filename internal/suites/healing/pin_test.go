@@ -200,6 +200,7 @@ func TestFalseBlocksBehindTrueHeadersLeadToASnapshot(t *testing.T) {
 			if i == 1 {
 				l.answer(cfg, "snapshot-parts", func(ctx context.Context, conn p2p.Conn) error { return parts.Serve(ctx, conn, headers) })
 			} else {
+				cfg.Retain = 1000 // an archive takes no snapshot
 				cfg.CatchUp.TrustPeriod = trustPeriod
 				c.trustTipOf(0, cfg)
 			}

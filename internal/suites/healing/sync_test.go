@@ -178,7 +178,6 @@ func TestUnsafeCatchUpWaitsForAPin(t *testing.T) {
 		before          func(*cluster)
 	}{
 		{cause: "the trust period is 10s", protocol: "tendermint", configure: func(c *config) { c.CatchUp.TrustPeriod = 10 * time.Second }},
-		{cause: "keeps all blocks", protocol: "raft", configure: func(c *config) { c.Retain = 0 }},
 		{cause: "automatic state sync is off", protocol: "grandpa-leaderschedule", configure: func(c *config) { c.CatchUp.Manual = true }},
 		{cause: "slots after slot", protocol: "leaderschedule", before: func(c *cluster) { c.Crash(2) }},
 		{cause: "private fork", protocol: "leaderschedule", before: func(c *cluster) {
@@ -218,6 +217,27 @@ func TestUnsafeCatchUpWaitsForAPin(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPinnedArchiveKeepsItsBlocksUntilItMayPrune(t *testing.T) {
+	simulateNamed(t, "raft", func(c *cluster) {
+		c.Start(0, 1, 2, victim)
+		c.Reach(4, victim)
+		c.strand()
+		c.adjust = func(_ int, cfg *config) {
+			cfg.Retain = 0
+			c.trustTipOf(0, cfg)
+		}
+		c.Start(victim)
+		c.Contains(c.condition(victim, health.Pruned, "keeps all blocks").Remedy, "--retain")
+		c.Sleep(40 * time.Second) // longer than it waits for a peer with all blocks
+		c.Zero(c.status(victim).Oldest)
+		c.Crash(victim)
+
+		c.adjust = func(_ int, cfg *config) { c.trustTipOf(0, cfg) }
+		c.Start(victim)
+		c.requireSynced(victim)
+	})
 }
 
 func TestTrustedNodeIsAskedAgain(t *testing.T) {
