@@ -136,13 +136,16 @@ func TestLightValidatorsAreNamedAtTheLaunch(t *testing.T) {
 	f.fail("init --out net"+data, objection+"; give each validator its weight with --weights")
 	require.NoDirExists(t, "net")
 	require.NotContains(t, f.run("init --out net --weights 25,25,25,25"+data), "can halt")
-	require.Contains(t, f.run("init --out chosen --weights 1,1,1,2"+data), "can halt")
+	f.fail("init --out chosen --weights 1,1,1,2"+data, "add up to 5, want 100 or more")
+	require.NoDirExists(t, "chosen")
 	require.Contains(t, f.run("init --out unstaked --consensus leaderschedule"+data), objection)
 	f.run(upLine + "--nodes 1 --until-block 1 --data-dir local" + data)
 
-	f.run(prepareLine)
-	f.fail(assembleLine+data, "genesis prepare with its --weight")
-	require.NoDirExists(t, "genesis")
+	for _, weight := range []string{"", " --weight 50"} {
+		f.run(prepareLine + weight)
+		f.fail(assembleLine+data, "genesis prepare with its --weight")
+		require.NoDirExists(t, "genesis")
+	}
 	f.run(prepareLine + " --weight 100")
 	f.run(assembleLine + data)
 }
