@@ -133,6 +133,11 @@ func TestKubernetes(t *testing.T) {
 	run(t, binary(), "backup", "--home", filepath.Join(dir, "node1"), "--node", address(1)+":7700", "--out", backup)
 	run(t, binary(), "store", "verify", "--from", filepath.Join(backup, "checkpoint"))
 
+	replicas := func() string { return string(k("get", "statefulset", "no-node2", "-ojsonpath={.spec.replicas}")) }
+	require.Equal(t, "1", replicas())
+	k("scale", "statefulset", "no-node2", "--replicas", "0")
+	k("apply", "--server-side", "-f", filepath.Join(dir, "kubernetes.yaml"))
+	require.Equal(t, "0", replicas(), "the node must not start during its restore")
 	k("create", "job", "restore", "--from=cronjob/no-node2-fix")
 	require.Equal(t, "data-no-node2-0", string(k("get", "job", "restore", "-ojsonpath={.spec..claimName}")))
 	loseVolume(t, containers, t.TempDir())
