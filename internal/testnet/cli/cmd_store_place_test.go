@@ -123,7 +123,7 @@ func TestARestoredDataDirectoryOutranksAnOldFolder(t *testing.T) {
 	}
 
 	data := t.TempDir()
-	mustRun(t, append(restore, "--data-dir", data)...)
+	mustRun(t, append(restore, "--data-dir", data, "--era", "1")...)
 	spawn(t, nodeDir, "--data-dir", data).end(t, syscall.SIGTERM)
 	failsEarly(t, "last ran with --data-dir "+folder.ShellLine(data), "node", "--home", nodeDir)
 }
@@ -154,7 +154,7 @@ func TestReplaceKeepsALinkedStoreOnItsVolume(t *testing.T) {
 	// A new store needs an empty directory, and the operator's own files must stay where they are.
 	unrelated := filepath.Join(volume, "checkpoint")
 	require.NoError(t, os.Rename(file, unrelated))
-	status, _, stderr := command(t.Context(), "store", "restore", "--home", nodeDir, "--from", unrelated, "--unsafe-allow-old", "--replace")
+	status, _, stderr := command(t.Context(), "store", "restore", "--home", nodeDir, "--from", unrelated, "--unsafe-allow-old", "--replace", "--era", "2")
 	require.Zero(t, status, stderr)
 	require.Contains(t, stderr, `unrelated files such as "checkpoint"`)
 	require.NotContains(t, stderr, "delete it")
