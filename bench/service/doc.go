@@ -12,7 +12,8 @@
 // BenchmarkWrites has closed-loop clients at the leader. hashicorp/raft, with its TCP transport, bolt
 // store and log cache, has no client protocol: its clients run in the leader's process, and so do
 // ours in the loads named "embedded". etcd and ZooKeeper are used through their Go clients, with one
-// shared connection and with one per client. cpu-µs/write counts servers and clients.
+// shared connection and with one per client. In the loads named "pausing", 128 clients with their own
+// connections sleep between writes, so their median latency is what counts. cpu-µs/write counts servers and clients.
 //
 // BenchmarkIdleGroups runs 100 groups on three nodes, and adds up the CPU of the three processes.
 //

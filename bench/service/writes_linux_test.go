@@ -29,9 +29,17 @@ type loadResult struct {
 
 func (r loadResult) rate() float64 { return float64(r.Writes) / r.Elapsed.Seconds() }
 
-func runFor(d time.Duration, clients []writer) loadResult {
+func runFor(d time.Duration, clients []writer) loadResult { return runPausing(d, 0, clients) }
+
+// runPausing has each client sleep between its writes, for a random time with a mean of pause.
+func runPausing(d, pause time.Duration, clients []writer) loadResult {
 	end := time.Now().Add(d)
-	return runLoad(clients, func() bool { return time.Now().Before(end) })
+	return runLoad(clients, func() bool {
+		if pause > 0 {
+			time.Sleep(min(rand.N(2*pause), time.Until(end)))
+		}
+		return time.Now().Before(end)
+	})
 }
 
 func runLoad(clients []writer, again func() bool) loadResult {
@@ -63,7 +71,8 @@ type cluster struct {
 
 type load struct {
 	name                 string
-	clients, connections int // no connections: in the leader's process
+	clients, connections int           // no connections: in the leader's process
+	pause                time.Duration // the mean time between a client's writes; it needs connections
 }
 
 func (c cluster) run(b *testing.B, l load) loadResult {
@@ -75,7 +84,7 @@ func (c cluster) run(b *testing.B, l load) loadResult {
 			check(write(keyName(0), make([]byte, valueBytes)))
 			clients = append(clients, slices.Repeat([]writer{write}, l.clients/l.connections)...)
 		}
-		run = func(d time.Duration) loadResult { return runFor(d, clients) }
+		run = func(d time.Duration) loadResult { return runPausing(d, l.pause, clients) }
 	}
 	run(*loadTime / 10)
 	before, r := cpuTime(c.servers), run(*loadTime)
@@ -87,7 +96,11 @@ func (c cluster) run(b *testing.B, l load) loadResult {
 }
 
 func BenchmarkWrites(b *testing.B) {
-	loads := []load{{"embedded-128", 128, 0}, {"embedded-1", 1, 0}, {"shared-128", 128, 1}, {"separate-128", 128, 128}, {"remote-1", 1, 1}}
+	loads := []load{
+		{"embedded-128", 128, 0, 0}, {"embedded-1", 1, 0, 0},
+		{"shared-128", 128, 1, 0}, {"separate-128", 128, 128, 0}, {"remote-1", 1, 1, 0},
+		{"pausing-20ms", 128, 128, 20 * time.Millisecond}, {"pausing-100ms", 128, 128, 100 * time.Millisecond},
+	}
 	results := map[string]loadResult{}
 	for _, system := range []struct {
 		name      string
@@ -109,7 +122,7 @@ func BenchmarkWrites(b *testing.B) {
 					ours := c.run(b, l)
 					results[system.name+l.name] = ours
 					for _, baseline := range system.baselines {
-						if theirs, ok := results[baseline+l.name]; ok && l.clients > 1 {
+						if theirs, ok := results[baseline+l.name]; ok && l.clients > 1 && l.pause == 0 {
 							b.ReportMetric(ours.rate()/theirs.rate(), "rate/"+baseline)
 						} else if ok {
 							b.ReportMetric(float64(ours.Median)/float64(theirs.Median), "latency/"+baseline)
