@@ -5,6 +5,9 @@
 // before it is signed, so a store with the signer's token holds every vote that was ever signed. Of two
 // such stores, only the first to take a step can go on.
 //
+// A counter would not do, since a second copy counts too and can overtake the first. A lease would make a
+// crashed node wait, and would let a stale copy in once it ends.
+//
 // # Concurrency
 //
 // A Prover and a Keeper are safe for concurrent use. A store must have only one Prover at a time.
@@ -15,6 +18,6 @@
 //
 // # Limits
 //
-// This guards against mistakes, not against a node that lies. A Keeper without a record trusts the
-// first store. Only the first step after [MarkRestored] depends on clocks.
+// This guards against mistakes, not against a node that lies: a signer sees bytes, and no heights or rounds.
+// A Keeper without a record trusts the first store. Only the first step after [MarkRestored] depends on clocks.
 package fence

@@ -7,6 +7,8 @@
 // Each height counts its rounds from 0. The leader proposes a [Value], members prepare it, commit it
 // on a quorum of prepares, and decide it on a quorum of commits. The value names its leader, so the
 // leadership passes from height to height with the decision, also through restarts, snapshots and epochs.
+// PBFT's view, which lasts for many heights, would not do: the host forgets a height's messages, and a
+// snapshot brings only the last decision.
 //
 // A member complains if its round or a request times out, and joins a third of the weight that does.
 // A quorum of complaints starts the next round, in which each member sends a [Report]. The policy

@@ -28,5 +28,5 @@
 //
 // This is Pedersen's key generation from Feldman's verifiable secret sharing. Signatures are in G1
 // of BLS12-381 and keys in G2. Fields, curves, hashing to the curve and the pairing are those of
-// consensys/gnark-crypto.
+// consensys/gnark-crypto. drand/kyber has the secret sharing too, but is under the MPL, and circl is slower.
 package threshold

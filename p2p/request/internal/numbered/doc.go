@@ -1,6 +1,6 @@
 // Package numbered carries the calls of a request.Endpoint, as bytes. Each node opens one stream to each
 // peer, and sends all its questions there. A number in each frame says to which call that belongs.
-// p2p/request/PROTOCOL.md has the format and the rules, and docs/adr/0118-calling-peers.md the reasons.
+// p2p/request/PROTOCOL.md has the format and the rules, and p2p/DESIGN.md the reasons.
 //
 // # The path of a call
 //
