@@ -75,21 +75,6 @@ func Stopped() health.Condition {
 	return health.Condition{Kind: health.Starting, Cause: "the node has stopped", Remedy: "start it again"}
 }
 
-// UnguardedKind is the kind of [Unguarded].
-const UnguardedKind health.Kind = "unguarded"
-
-// Unguarded is the warning for an error that GuardConfig.Report has received, or for nil the zero Condition.
-func Unguarded(err error) health.Condition {
-	if err == nil {
-		return health.Condition{}
-	}
-	return health.Condition{
-		Kind: UnguardedKind, Warning: true,
-		Cause:  fmt.Sprintf("an older copy of the store would go unnoticed: %v", err),
-		Remedy: "make that file writable, or keep it elsewhere",
-	}
-}
-
 // Publish sets c if it has the given kind, and otherwise clears that kind.
 func Publish(tx *stm.Tx, m *health.Monitor, kind health.Kind, c health.Condition) {
 	if c.Kind == kind {

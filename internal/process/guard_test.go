@@ -85,14 +85,8 @@ func TestAPowerLossNeverMakesAStoreStale(t *testing.T) {
 	require.ErrorIs(t, err, process.ErrStale)
 }
 
-func TestAGuardThatReportsNeverStopsItsReplica(t *testing.T) {
+func TestAGuardThatCannotWriteItsFileDoesNotStart(t *testing.T) {
 	c := process.GuardConfig{File: filepath.Join(t.TempDir(), "missing", "f"), Store: store.NewMemory(), Key: "k"}
 	run := func(ctx context.Context) error { return guarded(ctx, c, runsFor(5*time.Minute)) }
 	require.ErrorIs(t, sim.Run(1, run).Err, fs.ErrNotExist)
-
-	var reported error
-	c.Store = store.NewMemory()
-	c.Report = func(_ context.Context, err error) { reported = err }
-	require.NoError(t, sim.Run(1, run).Err)
-	require.ErrorIs(t, reported, fs.ErrNotExist)
 }
