@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 
 	libp2pcrypto "github.com/libp2p/go-libp2p/core/crypto"
@@ -16,7 +15,8 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/internal/hardlink"
+	"github.com/synodkit/synod/internal/durable"
+	"github.com/synodkit/synod/internal/textfile"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/store/pebble"
 )
@@ -71,10 +71,13 @@ func loadKey(dir string) (key sign.PrivateKey, _ error) {
 			text, err = os.ReadFile(path)
 		}
 	}
+	if err == nil {
+		text, err = textfile.Decode(text)
+	}
 	if err != nil {
 		return key, err
 	}
-	seed, err := hex.DecodeString(strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff")))
+	seed, err := hex.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(seed) != ed25519.SeedSize {
 		return key, fmt.Errorf("%w: %s must hold %d hexadecimal digits", ErrConfig, path, 2*ed25519.SeedSize)
 	}
@@ -91,7 +94,7 @@ func createKey(dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := durable.MakeDir(dir); err != nil {
 		return err
 	}
 	return createFile(dir, keyFile, fmt.Appendf(nil, "%x\n", private.Seed()))
@@ -99,26 +102,11 @@ func createKey(dir string) error {
 
 // createFile makes a private file durably and atomically. It leaves an existing one as it is.
 func createFile(dir, name string, content []byte) error {
-	f, err := os.CreateTemp(dir, "."+name)
-	if err != nil {
-		return err
+	err := durable.Create(filepath.Join(dir, name), content, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return durable.SyncDir(dir) // the process that has made it may not have come so far
 	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(content)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := hardlink.Create(f.Name(), filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	if runtime.GOOS == "windows" { // it cannot sync a directory
-		return nil
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return err
 }
 
 // verifier checks signatures whose authors are named by their IDs.

@@ -9,6 +9,9 @@ import (
 	"net/http"
 	"time"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/service"
 	"github.com/synodkit/synod/stm"
@@ -59,7 +62,8 @@ func parseChange(r *http.Request) (change service.MemberChange, _ error) {
 	if err != nil {
 		return change, err
 	}
-	decoder := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(body, []byte("\ufeff"))))
+	text := transform.NewReader(bytes.NewReader(body), unicode.BOMOverride(transform.Nop)) // as Windows saves a file
+	decoder := json.NewDecoder(text)
 	decoder.DisallowUnknownFields()
 	if err = decoder.Decode(&change); err == nil && decoder.More() {
 		err = errors.New("more follows the object")

@@ -8,9 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
+
+	"github.com/synodkit/synod/internal/durable"
 )
 
 // files is where guards keep their generation files.
@@ -82,31 +83,11 @@ func SignedFile(guardFile string) string {
 	return filepath.Join(filepath.Dir(guardFile), "signed."+filepath.Base(guardFile))
 }
 
-// ReplaceFile writes a file of the real file system atomically and durably.
-func ReplaceFile(path string, content []byte) error { return realFiles{}.replace(path, content) }
-
 type realFiles struct{}
 
 func (realFiles) read(path string) ([]byte, error) { return os.ReadFile(path) }
 
-func (realFiles) replace(path string, content []byte) error {
-	f, err := os.Create(path + ".tmp")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil || runtime.GOOS == "windows" { // which cannot sync a directory
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
-}
+func (realFiles) replace(path string, content []byte) error { return durable.Update(path, content) }
 
 // MemoryFiles are the generation files of a simulated machine, by path. They are not safe for
 // concurrent use outside a simulation.

@@ -18,6 +18,11 @@ func DecodeJSON[T any](raw []byte, into *T) (Lines, error) {
 	if err != nil {
 		return nil, err
 	}
+	return ParseJSON(text, into)
+}
+
+// ParseJSON is DecodeJSON for a text that [Decode] has returned.
+func ParseJSON[T any](text []byte, into *T) (Lines, error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	if first, _ := d.Token(); first != json.Delim('{') {
 		return nil, fmt.Errorf("line %d: want a JSON object, which begins with {", lineAt(text, d.InputOffset()))

@@ -22,10 +22,11 @@ const sampleText = "{\n \"name\": \"zoë\",\n \"peers\": [\n  \"a\",\n  \"b\"\n 
 
 // savedForms returns a text as editors save it.
 func savedForms(text string) (forms [][]byte) {
-	for _, form := range []string{text, "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "\n", "\r")} {
-		little, _ := binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune(form)))
-		big, _ := binary.Append(nil, binary.BigEndian, utf16.Encode([]rune(form)))
-		forms = append(forms, []byte(form), little, big)
+	for _, form := range []string{text, strings.ReplaceAll(text, "\n", "\r\n")} {
+		marked := "\ufeff" + form
+		little, _ := binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune(marked)))
+		big, _ := binary.Append(nil, binary.BigEndian, utf16.Encode([]rune(marked)))
+		forms = append(forms, []byte(form), []byte(marked), little, big)
 	}
 	return forms
 }
@@ -40,13 +41,23 @@ func TestSavedFormsReadAlike(t *testing.T) {
 	}
 }
 
+func TestDecodeKeepsOtherBytes(t *testing.T) {
+	for _, text := range []string{"", "a", "t\xe9st", "a\r\nb\r", "\x00a\x00b"} {
+		for _, mark := range []string{"", "\ufeff"} {
+			got, err := Decode([]byte(mark + text))
+			require.NoError(t, err)
+			require.Equal(t, text, string(got))
+		}
+	}
+}
+
 func TestMistakesNameLineAndField(t *testing.T) {
 	for _, c := range []struct{ right, wrong, want string }{
 		{`ë",`, `ë"`, `line 3: after "name"`},
 		{`"b"`, `"b",`, `line 6: after "peers"`},
 		{`]`, `],`, `line 7: after "peers"`},
 		{`"zoë"`, `7`, `line 2: "name": cannot unmarshal number`},
-		{`peers`, `pears`, `line 3: "pears": unknown field`},
+		{`peers`, `pears`, `line 3: "pears": json: unknown field`},
 		{`}`, `}}`, `line 7: something follows`},
 		{`{`, `[`, `line 1: want a JSON object`},
 	} {

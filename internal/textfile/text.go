@@ -2,36 +2,16 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
-	"errors"
-	"strings"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// Decode returns raw as UTF-8 with LF line endings and without a byte order mark. It recognizes
-// UTF-16 by its mark, or by a first character that is ASCII.
+// Decode removes a byte order mark, and converts the UTF-16 that one announces to UTF-8. All other bytes stay
+// as they are, also line endings and invalid UTF-8. Replacing that would change a passphrase in Latin-1.
 func Decode(raw []byte) ([]byte, error) {
-	starts := func(prefix string) bool { return bytes.HasPrefix(raw, []byte(prefix)) }
-	big := starts("\xfe\xff") || starts("\x00")
-	switch {
-	case starts("\xff\xfe\x00\x00"), starts("\x00\x00\xfe\xff"):
-		return nil, errors.New("the encoding is UTF-32: save the file as UTF-8")
-	case big, starts("\xff\xfe"), len(raw) > 1 && raw[1] == 0:
-		if len(raw)%2 != 0 {
-			return nil, errors.New("the UTF-16 text ends in the middle of a character")
-		}
-		var order binary.ByteOrder = binary.LittleEndian
-		if big {
-			order = binary.BigEndian
-		}
-		units := make([]uint16, len(raw)/2)
-		if _, err := binary.Decode(raw, order, units); err != nil {
-			return nil, err
-		}
-		raw = []byte(string(utf16.Decode(units)))
-	}
-	text := strings.ReplaceAll(strings.ReplaceAll(string(raw), "\r\n", "\n"), "\r", "\n")
-	return []byte(strings.TrimLeft(text, "\ufeff")), nil
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
+	return text, err
 }
 
 // lineAt returns the number of the line that holds a byte offset.

@@ -31,6 +31,12 @@ func TestSDKGenesisEqualsCometBFTs(t *testing.T) {
 	require.True(t, got.State.ExtendsVotes(9))
 	require.Equal(t, blocks.Validators{{Key: testKey(1).Public(), Power: 1 << 38}, {Key: testKey(3).Public(), Power: 3 << 38}}, blocks.GentxValidators([]byte(appState)))
 
+	for _, ending := range []string{"\n", "\r\n", "\r"} {
+		saved, err := blocks.ParseGenesis([]byte("\ufeff" + strings.Replace(sdk, `{ "<"`, "{"+ending+`"<"`, 1)))
+		require.NoError(t, err)
+		require.Equal(t, strings.Replace(appState, " ", "\n", 1), string(saved.Request.AppStateBytes))
+	}
+
 	for cause, file := range map[string]string{
 		"also has":     strings.Replace(sdk, `"chain_id"`, `"consensus_params":{},"chain_id"`, 1),
 		"app_hash":     strings.Replace(sdk, "utA=", "?", 1),

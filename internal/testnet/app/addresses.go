@@ -146,19 +146,18 @@ func (a *App) verifyHexQuery() {
 }
 
 // HexAddressesIn returns a file for a genesis with its addresses in hexadecimal, which a node of any
-// release reads. All other bytes stay as they are, unless the addresses are in UTF-16.
+// release reads. Only a byte order mark goes with them, and UTF-16 becomes UTF-8.
+//
+// A file without such addresses stays as it is, because the ledger may have a binary format.
 func (a *App) HexAddressesIn(file []byte) ([]byte, error) {
 	if a.codec == nil {
 		return file, nil
 	}
-	text := string(file)
-	if !strings.Contains(strings.ToLower(text), a.codec.Prefix()) {
-		decoded, err := textfile.Decode(file)
-		if err != nil {
-			return file, nil // the ledger may have a binary format
-		}
-		text = string(decoded)
+	decoded, err := textfile.Decode(file)
+	if err != nil {
+		return nil, err
 	}
+	text := string(decoded)
 	var out []byte
 	copied := 0
 	for start, end := 0, 0; start < len(text); start = end + 1 {

@@ -190,6 +190,10 @@ func TestGenesisKeepsTheBytesAroundAnAddress(t *testing.T) {
 	for _, file := range []string{"\ufeffholder,amount\r\n%s,7\r\n", "\x00\r\xff%s\r\n"} {
 		got, err := u.app.HexAddressesIn(fmt.Appendf(nil, file, u.checksummed))
 		require.NoError(t, err)
-		require.Equal(t, fmt.Sprintf(file, u.hex), string(got))
+		require.Equal(t, fmt.Sprintf(strings.TrimPrefix(file, "\ufeff"), u.hex), string(got))
 	}
+	binary := []byte("\xff\xfe\x00\xd8\x01")
+	got, err := u.app.HexAddressesIn(binary)
+	require.NoError(t, err)
+	require.Equal(t, binary, got, "it only begins like UTF-16")
 }

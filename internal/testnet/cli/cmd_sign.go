@@ -131,8 +131,9 @@ func readSigned(source string, in io.Reader) ([]byte, error) {
 	if err := cmp.Or(err, textErr); err != nil {
 		return nil, err
 	}
-	if text = bytes.TrimSpace(text); bytes.HasPrefix(text, []byte("{")) {
-		return api.ParseSigned(raw)
+	trimmed := bytes.TrimSpace(text)
+	if bytes.HasPrefix(trimmed, []byte("{")) {
+		return api.ParseSigned(text)
 	}
-	return api.Signed{Tx: string(text)}.Bytes()
+	return api.Signed{Tx: string(trimmed)}.Bytes()
 }

@@ -11,6 +11,7 @@ import (
 	"regexp"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/internal/testnet/home"
 )
 
@@ -38,5 +39,5 @@ func refreshManifests(dir string, g chain.Genesis) (string, error) {
 	}
 	text = bytes.ReplaceAll(text, entry[1], base64.StdEncoding.AppendEncode(nil, g.Bytes()))
 	text = bytes.ReplaceAll(text, []byte(old.Hash().String()), []byte(g.Hash().String())) // in each config.json
-	return path, home.Replace(path, text, 0o600)
+	return path, durable.Replace(path, text, 0o600)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/node/light"
 )
 
@@ -44,7 +44,7 @@ func saveTrust(dir string, g chain.Genesis, t light.Trust) error {
 	if err != nil {
 		return err
 	}
-	return home.Replace(filepath.Join(dir, trustFile), raw, 0o644)
+	return durable.Replace(filepath.Join(dir, trustFile), raw, 0o644)
 }
 
 // firstTrust returns the validators with which a client begins. The genesis serves for as long as it is

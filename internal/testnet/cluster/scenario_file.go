@@ -75,10 +75,9 @@ func document(raw []byte) (*yaml.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	text = bytes.ReplaceAll(text, []byte("\u00a0"), []byte(" "))             // as pasted from a web page
-	lines := bytes.Split(bytes.ToValidUTF8(text, []byte("?")), []byte("\n")) // a comment may be in a legacy encoding
+	lines := bytes.Split(text, []byte("\n"))
 	for i := range lines {
-		lines[i] = bytes.TrimRight(lines[i], " \t")
+		lines[i] = bytes.TrimRight(lines[i], " \t\r") // YAML refuses a tab on an empty line
 	}
 	d := yaml.NewDecoder(bytes.NewReader(bytes.Join(lines, []byte("\n"))))
 	var first, second yaml.Node
@@ -103,6 +102,10 @@ func withLine(err error, lines [][]byte) error {
 	problem := regexp.MustCompile(`^yaml: (line \d+: )?`).ReplaceAllString(err.Error(), "")
 	if bytes.HasPrefix(bytes.TrimLeft(lines[at], " "), []byte("\t")) {
 		problem = "indent with spaces, not tabs"
+	}
+	// One that is pasted from a web page is invisible, and the parser may stumble only on a later line.
+	if i := slices.IndexFunc(lines[:at+1], func(line []byte) bool { return bytes.ContainsRune(line, '\u00a0') }); i >= 0 {
+		problem += fmt.Sprintf("; line %d has a no-break space, which is no space to YAML", i+1)
 	}
 	return fmt.Errorf("line %d: %.60q: %s", at+1, lines[at], problem)
 }

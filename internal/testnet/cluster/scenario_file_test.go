@@ -24,3 +24,15 @@ func FuzzFile(f *testing.F) {
 		}
 	})
 }
+
+func TestInvisibleMistakesInAScenarioAreNamed(t *testing.T) {
+	for text, want := range map[string]string{
+		"slot:\u00a01s\nnodes: 1\nsteps: [heal]": "line 1 has a no-break space",
+		"nodes: 1\n# Zo\xeb's\nsteps: [heal]":    `line 2: "# Zo\xeb's": invalid trailing UTF-8`,
+	} {
+		_, err := parseScenario("s.yaml", []byte(text), []string{"slot", "nodes"})
+		require.ErrorContains(t, err, want)
+	}
+	_, err := parseScenario("s.yaml", []byte("\ufeffsteps:\r\n\t\r\n- heal \r\n"), nil)
+	require.NoError(t, err)
+}

@@ -10,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/replica"
 	"github.com/synodkit/synod/node/recovery"
@@ -67,10 +67,10 @@ func InheritGeneration(at Place) error {
 		return err
 	}
 	// By the first file, process.UsedEra knows that the second is a copy, which may lack later eras.
-	if err := process.ReplaceFile(GuardFile(at.Data)+".backup", content); err != nil {
+	if err := durable.Update(GuardFile(at.Data)+".backup", content); err != nil {
 		return err
 	}
-	return process.ReplaceFile(GuardFile(at.Data), content)
+	return durable.Update(GuardFile(at.Data), content)
 }
 
 // markUsed notes in a writable folder that its node has run with a separate data directory, so that
@@ -82,7 +82,7 @@ func markUsed(n home.Node) {
 	case n.Keys.Leader.IsZero():
 	case theirs > ours && hasStore(n.Dir):
 		if content, err := os.ReadFile(GuardFile(n.Data)); err == nil {
-			_ = process.ReplaceFile(GuardFile(n.Dir), content)
+			_ = durable.Update(GuardFile(n.Dir), content)
 		}
 	case ours == 0:
 		_ = os.WriteFile(GuardFile(n.Dir), []byte("1\n"), 0o644)

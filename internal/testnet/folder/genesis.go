@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/internal/genesistap"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -74,7 +75,7 @@ func (l Launch) Params(ctx context.Context, p home.Params) (_ home.Params, clean
 		if err != nil || export.Len() == 0 {
 			return raw, l.refusal(err)
 		}
-		return raw, home.Replace(p.From.File, export.Bytes(), 0o644)
+		return raw, durable.Replace(p.From.File, export.Bytes(), 0o644)
 	})
 	return p, func() { _ = os.RemoveAll(dir) }, nil
 }

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/internal/testnet/payment"
 	"github.com/synodkit/synod/store"
 )
@@ -38,7 +38,7 @@ func (j journalDir) Write(_ context.Context, changes []payment.Change) error {
 		if c.Value == nil {
 			err = os.RemoveAll(j.file(c.Key))
 		} else {
-			err = home.Replace(j.file(c.Key), c.Value, 0o600)
+			err = durable.Replace(j.file(c.Key), c.Value, 0o600)
 		}
 		if err != nil {
 			return err

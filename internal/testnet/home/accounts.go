@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/durable"
 )
 
 // AccountNames returns the sorted names of the accounts below a network's directory.
@@ -20,7 +21,7 @@ func AccountNames(dir string) ([]string, error) {
 	}
 	var names []string
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), newPrefix) { // left by a crash in RewriteKey
+		if strings.HasPrefix(e.Name(), durable.TempPrefix) { // left by a crash in RewriteKey
 			continue
 		}
 		if name, isKey := strings.CutSuffix(e.Name(), keySuffix); isKey && !strings.HasPrefix(name, "._") { // macOS keeps attributes in such files
@@ -65,7 +66,7 @@ func NewAccountAs(dir, name string, convert func(Account) (sign.PrivateKey, erro
 		return Account{}, err
 	}
 	file := AccountFile(dir, name)
-	if err := makeFolder(filepath.Dir(file)); err != nil {
+	if err := durable.MakeDir(filepath.Dir(file)); err != nil {
 		return Account{}, err
 	}
 	return Account{name, key}, writeKey(file, key)

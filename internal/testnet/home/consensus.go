@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/synodkit/synod/internal/durable"
 )
 
 // consensusFile records the protocol that a node runs. It is a file of its own because config.json
@@ -39,5 +41,5 @@ func RecordConsensus(dir, name string) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return writeNew(path, []byte(name+"\n"), 0o644)
+	return durable.Create(path, []byte(name+"\n"), 0o644)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/durable"
 )
 
 // encryptedMark begins the file of an encrypted key. The public key ends that line, and the ciphertext follows.
@@ -41,6 +42,7 @@ func parseEncrypted(path, text string) (sign.PrivateKey, error) {
 	if !IsAccountFile(path) {
 		return sign.PrivateKey{}, fmt.Errorf("%s: %w, which only a key in the folder %s can be", path, errEncrypted, accountsFolder)
 	}
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text) // the cipher gets the lines that it has written
 	digits, rest, _ := strings.Cut(text, "\n")
 	var public sign.PublicKey
 	if err := public.UnmarshalText([]byte(strings.TrimSpace(digits))); err != nil {
@@ -58,7 +60,7 @@ func RewriteKey(path string, key sign.PrivateKey) error {
 	if err != nil {
 		return err
 	}
-	return Replace(target, KeyText(key), 0o600)
+	return durable.Replace(target, KeyText(key), 0o600)
 }
 
 // KeyText returns the content of a key's file.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
@@ -101,7 +102,7 @@ func TestInterrupted(t *testing.T) {
 			require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
 			require.NoError(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
 		}
-		require.NoError(t, os.WriteFile(filepath.Join(dir, newPrefix+"1"), []byte("half"), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, durable.TempPrefix+"1"), []byte("half"), 0o600))
 		before := contents(t, dir)
 		later := params(2)
 		later.Start = start().Add(time.Hour)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/durable"
 )
 
 // Reset gives a network a genesis that starts now, and deletes the chains in its nodes' folders,
@@ -84,7 +85,7 @@ func resetNode(folder string, g chain.Genesis, c NodeConfig, emptyStore func(str
 		return err
 	}
 	db := filepath.Join(folder, StoreFolder) // may be a mount point, so it stays
-	if err := errors.Join(makeFolder(db), emptyStore(db)); err != nil {
+	if err := errors.Join(durable.MakeDir(db), emptyStore(db)); err != nil {
 		return err
 	}
 	return replace(filepath.Join(folder, GenerationFile), []byte("0\n"))
@@ -104,14 +105,5 @@ func RemoveFiles(dir string, match func(name string) bool) error {
 	return err
 }
 
-// replace is Replace for a file that holds no secret.
-func replace(path string, content []byte) error { return Replace(path, content, 0o644) }
-
-// Replace writes a file with the given mode atomically over another.
-func Replace(path string, content []byte, mode fs.FileMode) error {
-	next := filepath.Join(filepath.Dir(path), newPrefix+filepath.Base(path))
-	if err := errors.Join(os.RemoveAll(next), writeNew(next, content, mode)); err != nil {
-		return err
-	}
-	return errors.Join(os.Rename(next, path), syncFolder(filepath.Dir(path)))
-}
+// replace writes a file that holds no secret.
+func replace(path string, content []byte) error { return durable.Replace(path, content, 0o644) }

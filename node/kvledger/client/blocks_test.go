@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -44,7 +45,7 @@ func runIndexer(url, file string) error {
 			fmt.Println("read")
 		}
 		index = append(index, '\n')
-		if err := home.Replace(file, index, 0o600); err != nil {
+		if err := durable.Replace(file, index, 0o600); err != nil {
 			return err
 		}
 		fmt.Println("stored")

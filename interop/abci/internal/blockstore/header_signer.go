@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/store"
@@ -103,7 +104,7 @@ func (h *HeaderSigner) record(ctx context.Context, next signedHeader) error {
 	}
 	durability := store.Durable
 	if h.file != "" {
-		err := process.ReplaceFile(h.file, raw)
+		err := durable.Update(h.file, raw)
 		if err == nil {
 			durability = store.Queued
 		} else if !h.unfiled {

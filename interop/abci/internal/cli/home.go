@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/internal/textfile"
 	"github.com/synodkit/synod/interop/abci"
 )
@@ -134,21 +135,10 @@ func printID(w io.Writer, home string) error {
 
 // createFile writes a new file durably. It never replaces one.
 func createFile(path string, content []byte) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+	if err := durable.MakeDir(filepath.Dir(path)); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		_ = errors.Join(dir.Sync(), dir.Close()) // not every file system can sync a directory
-	}
-	return nil
+	return durable.Create(path, content, 0o600)
 }
 
 func createJSON[T any](path string, value T) error {

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/internal/textfile"
 )
 
 // ignoredMax bounds the names in Content.Ignored, since each entry of a JSON file may have its own.
@@ -26,7 +25,7 @@ func Read(raw []byte, validators []sign.PublicKey, add func(sign.PublicKey, uint
 	if bytes.HasPrefix(raw, []byte("PK\x03\x04")) {
 		return none, errors.New("the file is a workbook or an archive: save the sheet as CSV")
 	}
-	text, err := textfile.Decode(raw)
+	text, err := decodeText(raw)
 	if err != nil {
 		return none, err
 	}

@@ -50,9 +50,13 @@ var accepted = []string{
 
 func TestPortableFiles(t *testing.T) {
 	for _, text := range accepted {
-		wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(expand(text))
-		require.NoError(t, err)
-		for _, raw := range [][]byte{expand(text), wide} {
+		saved := [][]byte{expand(text), expand("\ufeff\ufeff" + text)}
+		for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
+			wide, err := unicode.UTF16(order, unicode.UseBOM).NewEncoder().Bytes(expand(text))
+			require.NoError(t, err)
+			saved = append(saved, wide, wide[2:]) // also without the mark
+		}
+		for _, raw := range saved {
 			balances, owners, err := read(raw)
 			require.NoError(t, err, text)
 			require.Equal(t, map[key]uint64{alice: 1_000_000, bob: 5}, balances, text)
