@@ -25,6 +25,7 @@ updates:
       - /bench/cometbft
       - /bench/hotstuff
       - /bench/internal/commit
+      - /bench/parts
       - /bench/service
       - /bench/smartbft
       - /bench/zrnt
