@@ -38,8 +38,7 @@ type Cache[K comparable, V any] struct {
 // entries is an immutable set of stored values. All have one TTL, so the oldest expires first.
 type entries[K comparable, V any] struct {
 	byKey  persist.Trie[K, *entry[K, V]]
-	byAge  persist.Sorted[uint64, *entry[K, V]]
-	next   uint64
+	byAge  persist.Seq[*entry[K, V]]
 	weight int
 }
 
@@ -70,7 +69,7 @@ func New[K comparable, V any](cfg Config[V]) *Cache[K, V] {
 	// The random seed resists chosen keys. A simulation cannot observe it: no trie is iterated.
 	seed := maphash.MakeSeed()
 	hash := func(key K) uint64 { return maphash.Comparable(seed, key) }
-	empty := entries[K, V]{byKey: persist.NewTrie[K, *entry[K, V]](hash), byAge: persist.NewSorted[uint64, *entry[K, V]](cmp.Compare)}
+	empty := entries[K, V]{byKey: persist.NewTrie[K, *entry[K, V]](hash)}
 	return &Cache[K, V]{
 		cfg:     cfg,
 		stored:  stm.NewVar(empty).Label("cache"),
@@ -119,12 +118,16 @@ func (c *Cache[K, V]) store(tx *stm.Tx, key K, v V, weight int) {
 		return
 	}
 	s, now := c.stored.Get(tx).without(key), env.Time(tx)
-	for _, e := range s.byAge.All() {
+	byKey, oldest := s.byKey.Edit(), s.byAge.Hi()
+	for seq, e := range s.byAge.All() {
 		if weight <= c.cfg.Capacity-s.weight && now.Before(e.expires) {
+			oldest = seq
 			break
 		}
-		s = s.without(e.key)
+		byKey.Delete(e.key)
+		s.weight -= e.weight
 	}
-	e := &entry[K, V]{key, v, s.next, weight, now.Add(c.cfg.TTL)}
-	c.stored.Set(tx, entries[K, V]{s.byKey.Set(key, e), s.byAge.Set(e.seq, e), s.next + 1, s.weight + weight})
+	e := &entry[K, V]{key, v, s.byAge.Hi(), weight, now.Add(c.cfg.TTL)}
+	byKey.Set(key, e)
+	c.stored.Set(tx, entries[K, V]{byKey.Trie(), s.byAge.Drop(oldest).Append(e), s.weight + weight})
 }
