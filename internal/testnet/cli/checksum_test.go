@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"testing"
 
@@ -135,26 +134,6 @@ func TestNodeTakesBothFormsOfAnAddress(t *testing.T) {
 		require.True(t, l.ChecksumAddresses)
 		return err
 	}))
-}
-
-func TestUnknownAddressNeedsItsChecksum(t *testing.T) {
-	u := newDonor(t)
-	u.startNode()
-	key := sign.KeyFromSeed([32]byte{77}).Public()
-	const send, refusal = "tx send --home DIR/net --node PORT --from alice --wait ", "may hide a typing mistake"
-	for _, command := range []string{send, send + "--payment-id a ", "tx sign --home DIR/net --node PORT --from alice ", signOffline} {
-		u.fails(command+"--to "+key.String(), refusal)
-		u.fails(command+fmt.Sprintf("--to bob --others [%q]", strings.ToUpper(key.String())), refusal)
-	}
-	u.ok(send + fmt.Sprintf("--to %s --memo %v", u.hex, key)) // a key of the wallet, and a text
-	u.ok(send + "--to " + bech32address.Codec{}.Encode(key))
-	u.ok(send + "--payment-id a --to " + key.String())
-	require.Equal(t, "2\n", u.ok("query --node PORT gifts/"+key.String()))
-
-	g, err := home.ReadGenesis(u.dir + "/net")
-	require.NoError(t, err)
-	require.NoError(t, os.Remove(u.dir+"/net/node0/"+home.LeaderFile))
-	u.ok(send + fmt.Sprintf("--to %x", g.Keys[0])) // only the node knows this validator
 }
 
 func TestScenarioTakesBothFormsOfAnAddress(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -45,6 +46,7 @@ func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) *drafter {
 	d.args = p.actionFlags(cmd, action)
 	d.wallet = func() (folder.Wallet, error) {
 		w := folder.OpenWallet(p.app, dir)
+		w.Typed = display.ForPeople(p.stdout)
 		w.Decrypt = func(a home.Account) (sign.PrivateKey, error) { return source.decrypt(cmd.Context(), a) }
 		if ownFlagGiven(cmd.Flags(), versionFlag) {
 			if p.app.Earlier[version] == nil && p.app.Earlier[version-1] == nil { // the newest follows an earlier one

@@ -16,7 +16,7 @@ import (
 // walletRoutes are what the client module needs to send from the page.
 func (d *Dashboard) walletRoutes() []api.Route {
 	routes := []api.Route{api.JSON("POST /api/sign", "", d.signTransaction)}
-	for _, pattern := range []string{"GET /ledger", "GET /account/{id}", "GET /chain", "GET /tx/{id}", "POST /tx", "POST /simulate"} {
+	for _, pattern := range []string{"GET /ledger", "GET /account/{id}", "GET /chain", "GET /validators", "GET /tx/{id}", "POST /tx", "POST /simulate"} {
 		pattern = strings.Replace(pattern, "/", "/api/node/{node}/", 1)
 		routes = append(routes, api.Route{Pattern: pattern, Handler: http.HandlerFunc(d.forward)})
 	}

@@ -26,6 +26,10 @@ type Wallet struct {
 
 	Version *uint32                                     // to sign for; nil leaves that to App.Offline
 	Decrypt func(home.Account) (sign.PrivateKey, error) // without it, an encrypted key cannot sign
+
+	// Typed says that a person has typed the arguments. Scripts pay new accounts by addresses that they have
+	// computed or stored, so CheckRecipients would refuse their correct payments.
+	Typed bool
 }
 
 // OpenWallet returns the wallet of a network's directory, or of the network that a node's folder is in.

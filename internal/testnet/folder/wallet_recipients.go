@@ -10,10 +10,13 @@ import (
 	"github.com/synodkit/synod/internal/testnet/api"
 )
 
-// CheckRecipients refuses a draft with an address that was given without its checksum, unless that is
+// CheckRecipients refuses a draft with an address that was typed without its checksum, unless that is
 // known: as a key of the wallet, or to the node n, which may be nil. A mistyped address is never known,
 // and nobody could spend what it gets. The second error is that of a request.
 func (w Wallet) CheckRecipients(ctx context.Context, n *api.Client, d Draft) (refusal, _ error) {
+	if !w.Typed {
+		return nil, nil
+	}
 	names := sync.OnceValue(w.Names) // reads every key
 	for _, address := range w.App.WithoutChecksum(d.action, d.given) {
 		known := names()[address] != ""

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { deserialize, serialize } from "node:v8";
-import { connect, keyFromSeed, toChecksumAddress } from "@synodkit/client";
+import { connect, keyFromSeed } from "@synodkit/client";
 import { watchDeposits } from "./watcher.mjs";
 
 const [step, url, file] = process.argv.slice(2);
@@ -19,7 +19,7 @@ if (step === "genesis") {
 // Without dry runs, failed transactions reach the blocks that the watcher reads.
 const withoutDryRun = (url, options) => (url.endsWith("/simulate") ? Promise.reject(new Error("lost")) : fetch(url, options));
 const client = await connect(url, { poll: 20, fetch: withoutDryRun });
-const send = (key, action, To, Amount) => client.send(key, action, { To: toChecksumAddress(To), Amount: BigInt(Amount) });
+const send = (key, action, To, Amount) => client.send(key, action, { To, Amount: BigInt(Amount) });
 const newState = () => ({ accounts: new Map([customer, winner, owner, heir].map(({ address }) => [address, { spent: 0n, received: 0n }])) });
 
 /** Returns the sums of the deposits up to a height, by address. With restarts, the watcher begins anew after each block. */

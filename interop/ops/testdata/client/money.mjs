@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
-import { connect, fileJournal, keyFromSeed, toChecksumAddress } from "@synodkit/client";
+import { connect, fileJournal, keyFromSeed } from "@synodkit/client";
 
 const [url, seed] = process.argv.slice(2);
 const key = await keyFromSeed(seed);
@@ -16,8 +16,7 @@ test("a payment, a failure and a refusal", async () => {
   const To = "33".repeat(32);
   const dry = await client.simulate(key, "send", { To, Amount: 5 });
   assert.equal(await client.query("bank.balances", To), undefined);
-  await assert.rejects(client.send(key, "send", { To, Amount: 5 }), { code: "invalid", message: /may hide a typing mistake/ });
-  assert.deepEqual((await client.send(key, "send", { To: toChecksumAddress(To), Amount: 5 }, { budget: dry.work })).receipt, dry.receipt);
+  assert.deepEqual((await client.send(key, "send", { To, Amount: 5 }, { budget: dry.work })).receipt, dry.receipt);
   const tooMuch = { To, Amount: 10000000000000001n };
   const balance = await client.balance(key.address);
   await assert.rejects(client.send(key, "send", tooMuch), { code: "refused", message: /^nothing was sent.*insufficient funds/ });
@@ -38,7 +37,7 @@ test("a payment, a failure and a refusal", async () => {
 });
 
 test("an id needs a journal, and a file journal outlasts its process", async () => {
-  const To = toChecksumAddress("99".repeat(32));
+  const To = "99".repeat(32);
   await assert.rejects(client.send(key, "send", { To, Amount: 5 }, { id: "order 17" }), { code: "invalid", message: /fileJournal/ });
   const rivals = [fileJournal("journals/rivals"), fileJournal("journals/rivals")];
   const item = "synod/alice/id/order 17";
@@ -62,7 +61,7 @@ test("an indexer that is killed at random sees each event once", async () => {
   const To = "44".repeat(32);
   const amounts = Array.from({ length: 60 }, (_, i) => i + 1);
   let last = Infinity;
-  const paying = Promise.all(amounts.map((Amount) => client.send(key, "send", { To: toChecksumAddress(To), Amount }))).then((outcomes) => {
+  const paying = Promise.all(amounts.map((Amount) => client.send(key, "send", { To, Amount }))).then((outcomes) => {
     last = Math.max(...outcomes.map(({ height }) => height));
   });
   let state;

@@ -1,11 +1,11 @@
 // Pays across a restore. Arguments: the URLs of a chain and of its restored copy, and a seed.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
-import { connect, fileJournal, keyFromSeed, toChecksumAddress } from "@synodkit/client";
+import { connect, fileJournal, keyFromSeed } from "@synodkit/client";
 
 const [lost, restored, seed] = process.argv.slice(2);
 const key = await keyFromSeed(seed);
-const To = toChecksumAddress("44".repeat(32));
+const To = "44".repeat(32);
 let node = lost;
 let era = 0; // If set, it replaces the node's own.
 async function forward(url, options) {

@@ -1,7 +1,7 @@
 // Counts the transactions that sends cause over a faulty connection. Arguments: a node's URL and a seed.
 import assert from "node:assert/strict";
 import test from "node:test";
-import { connect, keyFromSeed, toChecksumAddress } from "@synodkit/client";
+import { connect, keyFromSeed } from "@synodkit/client";
 
 const [url, seed] = process.argv.slice(2);
 const key = await keyFromSeed(seed);
@@ -16,7 +16,7 @@ const client = await through(fetch);
 const schema = await client.schema();
 const [action] = schema.actions;
 const argsOf = (n) => Object.fromEntries(schema.types[action.type].fields.map(({ name, type }) =>
-  [name, schema.types[type].kind === "address" ? toChecksumAddress("22".repeat(32)) : String(n)]));
+  [name, schema.types[type].kind === "address" ? "22".repeat(32) : String(n)]));
 // A transaction that fails has run too.
 const send = (client, terms, n = 1) => client.send(key, action.name, argsOf(n), terms).catch((error) => error.outcome ?? Promise.reject(error));
 const account = async () => (await fetch(`${url}/account/${key.address}`)).json();

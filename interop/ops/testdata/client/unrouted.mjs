@@ -1,11 +1,11 @@
 // Pays and reads through a proxy that gives 404s of its own. Arguments: a node's URL and a seed.
 import assert from "node:assert/strict";
 import test from "node:test";
-import { connect, keyFromSeed, toChecksumAddress } from "@synodkit/client";
+import { connect, keyFromSeed } from "@synodkit/client";
 
 const [url, seed] = process.argv.slice(2);
 const key = await keyFromSeed(seed);
-const To = toChecksumAddress("66".repeat(32));
+const To = "66".repeat(32);
 let paid = 0n;
 
 /** Pays, and returns the stages that the client has reported. */

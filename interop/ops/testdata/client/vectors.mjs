@@ -152,25 +152,6 @@ test("both forms of an address are one payment", async () => {
   assert.equal(posted.size, 1);
 });
 
-test("an address in hexadecimal must be in use", async () => {
-  const [unused, funded, spender, validator] = ["a1", "a2", "a3", "a4"].map((byte) => byte.repeat(32));
-  const types = {
-    ...schema.types, key: { kind: "address" }, maybe: { kind: "optional", elem: "key" }, keys: { kind: "list", elem: "maybe" },
-    byKey: { kind: "map", key: "key", elem: "keys" }, nested: { kind: "struct", fields: [{ name: "All", type: "byKey" }] },
-  };
-  const answers = {
-    "/ledger": { ...schema, types, actions: [{ name: "pay", type: "nested" }], checksum_addresses: true },
-    [`/account/${funded}`]: { balance: 1 }, [`/account/${spender}`]: { next_nonce: 1 }, "/validators": { upcoming: [{ key: validator }] },
-  };
-  const client = await connect("", { fetch: async (path) => Response.json(answers[path] ?? {}) });
-  const send = (All) => client.send({ address: key.address, sign: () => assert.fail("it has signed") }, "pay", { All });
-  for (const All of [[[unused, []]], [[funded, [null, unused.toUpperCase()]]]]) {
-    await assert.rejects(send(All), { code: "invalid", message: /may hide a typing mistake/ });
-  }
-  const known = [funded, spender, validator, key.address, toChecksumAddress(unused), Buffer.from(unused, "hex")];
-  await assert.rejects(send([[funded, known]]), /it has signed/);
-});
-
 test("every change of one character in an address is refused before signing", async () => {
   const unused = { address: key.address, sign: () => assert.fail("it has signed") };
   const characters = ["", "\u212a", "\u017f", ...Array.from({ length: 128 }, (_, code) => String.fromCharCode(code))];

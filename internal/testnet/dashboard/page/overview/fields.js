@@ -43,7 +43,7 @@ export function checkedDigits(text, label, signed = false) {
 }
 
 /**
- * Returns the address that a text gives or names. Only one that was typed in hexadecimal stays so, for the module to check.
+ * Returns the address that a text gives or names. Only one that was typed in hexadecimal stays so, for checkRecipients.
  * @param {string} text @param {string} label @param {NamedAccount[]} accounts
  */
 function checkedAddress(text, label, accounts) {

@@ -4,6 +4,7 @@
 /** @import { Key } from "../synod.js" */
 import { find, ifAbsent, post, Refusal, sleep } from "../lib/api.js";
 import { connect, fromHex, SynodError, toHex } from "../synod.js";
+import { checkRecipients } from "./recipients.js";
 
 /** @typedef {Omit<TxStatus, "block"> & {block?: {height: number}}} Progress */
 
@@ -24,7 +25,13 @@ const remoteKey = ({ name, address }) => ({
 });
 
 /** Sends to a kvledger chain, and returns once the block is final. @type {typeof send} */
-async function sendWithModule({ id, through, from, action, args, fee }, { first, signal, onStatus }) {
+async function sendWithModule(order, { first, signal, onStatus }) {
+  const { id, through, from, action, args, fee } = order;
+  if (first) {
+    await checkRecipients(order, signal).catch((error) => {
+      throw new Rejection(error.message);
+    });
+  }
   const client = await connect(`api/node/${through}`, { journal: sessionStorage }).catch((error) => {
     throw first ? new Rejection(error.message) : error;
   });

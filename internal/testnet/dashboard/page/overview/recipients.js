@@ -1,8 +1,8 @@
 // Keeps a mistyped address from burning a payment.
 
-/** @import { Args, Schema, Types } from "./types.js" */
-/** @import { Connection } from "./connection.js" */
-import { need } from "./errors.js";
+/** @import { Order } from "../lib/types.js" */
+/** @import { Schema, Types } from "../synod.js" */
+import { get } from "../lib/api.js";
 
 /**
  * Yields the addresses within a valid value that are text in hexadecimal.
@@ -24,18 +24,22 @@ function* withoutChecksum(types, name, value) {
 /**
  * Throws if an argument is an address without its checksum that has no balance, has sent nothing and is no validator.
  * A chain whose commands lack the form with a checksum is exempt, since its users have no other to give.
- * @param {Connection} node @param {Schema} schema @param {string} sender @param {string} action @param {Args} args @param {AbortSignal} signal
+ * @param {Order} order @param {AbortSignal} signal
  */
-export async function checkRecipients(node, schema, sender, action, args, signal) {
+export async function checkRecipients({ through, from, action, args }, signal) {
+  /** @param {string} path */
+  const ask = (path) => get(`node/${through}/${path}`, {}, signal);
+  /** @type {Schema} */
+  const schema = await ask("ledger");
   const type = schema.actions.find(({ name }) => name === action)?.type;
   if (!schema.checksum_addresses || !type) return;
   for (const address of new Set(withoutChecksum(schema.types, type, args))) {
-    if (address === sender) continue;
-    const account = await node.get(`/account/${address}`, signal);
+    if (address === from.address) continue;
+    const account = await ask(`account/${address}`);
     if (account.balance > 0 || account.next_nonce > 0) continue;
-    const { validators, upcoming, former } = await node.get("/validators", signal);
-    need([validators, upcoming, former].flat().some((validator) => validator?.key === address),
-      `nothing was sent: ${address} is not known to be in use, and 64 hexadecimal digits may hide a typing mistake: ` +
+    const { validators, upcoming, former } = await ask("validators");
+    if ([validators, upcoming, former].flat().some((validator) => validator?.key === address)) continue;
+    throw new Error(`nothing was sent: ${address} is not known to be in use, and 64 hexadecimal digits may hide a typing mistake: ` +
       "ask its owner for the address with a checksum, which begins with synod1");
   }
 }

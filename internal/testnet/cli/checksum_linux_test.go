@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/bech32address"
+)
+
+func TestTypedAddressThatIsUnknownNeedsItsChecksum(t *testing.T) {
+	u := newDonor(t)
+	u.startNode()
+	typed := func(line string) (status int, screen string) {
+		line = strings.NewReplacer("DIR", u.dir, "PORT", fmt.Sprint(u.port)).Replace(line)
+		return onTerminal(t, u.app, strings.Fields(line)...)
+	}
+	refused := func(line string) {
+		status, screen := typed(line)
+		require.NotZero(t, status, screen)
+		require.Contains(t, strings.Join(strings.Fields(screen), " "), "may hide a typing mistake")
+	}
+	accepted := func(line string) {
+		status, screen := typed(line)
+		require.Zero(t, status, screen)
+	}
+
+	key := sign.KeyFromSeed([32]byte{77}).Public()
+	const send = "tx send --home DIR/net --node PORT --from alice --wait "
+	for _, command := range []string{send, send + "--payment-id a ", "tx sign --home DIR/net --node PORT --from alice ", signOffline} {
+		refused(command + "--to " + key.String())
+		refused(command + fmt.Sprintf("--to bob --others [%q]", strings.ToUpper(key.String())))
+	}
+	accepted(send + fmt.Sprintf("--to %s --memo %v", u.hex, key)) // a key of the wallet, and a text
+	accepted(send + "--to " + bech32address.Codec{}.Encode(key))
+	accepted(send + "--payment-id a --to " + key.String())
+	require.Equal(t, "2\n", u.ok("query --node PORT gifts/"+key.String()))
+
+	u.ok(send + "--to " + sign.KeyFromSeed([32]byte{78}).Public().String()) // a script pays new accounts
+
+	g, err := home.ReadGenesis(u.dir + "/net")
+	require.NoError(t, err)
+	require.NoError(t, os.Remove(u.dir+"/net/node0/"+home.LeaderFile))
+	accepted(send + fmt.Sprintf("--to %x", g.Keys[0])) // only the node knows this validator
+}
