@@ -12,9 +12,11 @@ import (
 //
 // Other chunks with a bad checksum prove nothing, even if they are complete. A partly written sector or a
 // block with another file's content looks the same, so one power cut could keep all members from starting.
-// Such a block passes for a flipped bit only by chance, once in 2^32 for each bit of the chunk.
+// Such a block still passes for a flipped bit once in 2^32 for each bit of the chunk, or if all of it happens
+// to equal the lost page but for one bit.
 const (
 	sectorBytes = 512
+	pageBytes   = 4096 // the usual block of a file system
 
 	// unwrittenBytesMin zeros at the end of a sector are taken for a write that has stopped.
 	unwrittenBytesMin = 16
@@ -40,10 +42,21 @@ func hasFlippedBit(c chunk, log uint64) bool {
 		repaired := readChunk(trial, log)
 		trial[bit/8] = c.rest[bit/8]
 		if repaired.valid {
-			return !mayBeTorn(c.rest[:repaired.size], c.offset, bit/8)
+			end := repaired.size
+			// A valid chunk behind this one proves that the page in which it ends was written.
+			staleEnd := inLastPage(c.offset, end, bit/8) && !readChunk(c.rest[end:], log).valid
+			return !staleEnd && !mayBeTorn(c.rest[:end], c.offset, bit/8)
 		}
 	}
 	return false
+}
+
+// inLastPage reports whether a chunk of a size, at an offset of its log, ends inside a later page than it begins,
+// and has the byte at the index suspect there. If that page is stale, it probably comes from an earlier log,
+// whose records may differ from this one only in a counter.
+func inLastPage(offset int64, size, suspect int) bool {
+	pageStart := size - int((offset+int64(size))%pageBytes)
+	return 0 < pageStart && pageStart <= suspect
 }
 
 // locateBit returns the bit of a chunk's payload that accounts for its bad checksum, if there is one.
