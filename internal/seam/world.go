@@ -13,6 +13,7 @@ type World interface {
 	Names
 	Clock
 	Tasks
+	Report
 }
 
 // Sched orders transactions. All methods are called on the running task.
@@ -27,6 +28,8 @@ type Sched interface {
 	Effect(e *Effect)
 	// InTx tells whether a transaction body runs: time, randomness and transactions inside one are errors.
 	InTx(on bool)
+	// Transacting reports what InTx was last told.
+	Transacting() bool
 }
 
 // Conflicts tells stm which attempts production could have aborted.
@@ -52,6 +55,8 @@ type Names interface {
 // Clock is a world's time and chance.
 type Clock interface {
 	Now() time.Time
+	// Stepped is by how much the running task's wall clock has moved against its monotonic clock.
+	Stepped() time.Duration
 	// After runs fire as a task of its own when d has passed. stop reports whether it kept fire from starting.
 	After(d time.Duration, fire func()) (stop func() bool)
 	Rand() *rand.Rand
@@ -67,6 +72,14 @@ type Tasks interface {
 	Spawn(name string, f func()) (join func())
 	// Watch calls f once, between two steps, when ctx is found done.
 	Watch(ctx context.Context, f func()) (stop func())
+}
+
+// Report is what a world offers to code that only describes a run.
+type Report interface {
+	// Recording reports whether the run keeps a record.
+	Recording() bool
+	// Working says that a long step is not stuck. Any goroutine may call it.
+	Working()
 }
 
 // Token is one parked wait. Each wait has its own.

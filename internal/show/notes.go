@@ -21,6 +21,6 @@ const (
 
 // Recording reports whether the run of ctx keeps notes. Ask before the work of writing one.
 func Recording(ctx context.Context) bool {
-	w, ok := seam.From(ctx).(interface{ Recording() bool })
-	return ok && w.Recording()
+	w := seam.From(ctx)
+	return w != nil && w.Recording()
 }

@@ -103,9 +103,9 @@ func checkPart(ctx context.Context, model porcupine.Model, ops []porcupine.Opera
 // It does not call ctx, which in a simulation belongs to the tasks.
 func poller(ctx context.Context) func() bool {
 	done := ctx.Done()
-	world, simulated := seam.From(ctx).(interface{ Working() })
+	world := seam.From(ctx)
 	return func() bool {
-		if simulated {
+		if world != nil {
 			world.Working()
 		}
 		select {

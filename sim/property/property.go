@@ -61,6 +61,7 @@ type world interface {
 	AtEnd(f func() error)
 	Sought(name string)
 	Seen(name string)
+	Instant() time.Time
 }
 
 // graph is a world's wait graph.
@@ -123,7 +124,7 @@ func (o *observer) violatedAt(why string, at time.Time) error {
 }
 
 // now is the virtual time, also after the end of all tasks.
-func (o *observer) now() time.Time { return o.graph.(interface{ Instant() time.Time }).Instant() }
+func (o *observer) now() time.Time { return o.world.Instant() }
 
 // until waits until f holds; the wait is the observer's.
 func (o *observer) until(f Predicate) error {

@@ -58,9 +58,7 @@ func worldOf(ctx context.Context) world {
 	inTx, after := func() bool { return false }, func(d time.Duration, f func()) { seam.StartTimer(d, f) }
 	if w := seam.From(ctx); w != nil {
 		after = func(d time.Duration, f func()) { w.After(d, f) }
-		if w, ok := w.(interface{ Transacting() bool }); ok {
-			inTx = w.Transacting
-		}
+		inTx = w.Transacting
 	}
 	return world{
 		inTx:   inTx,

@@ -15,8 +15,8 @@ type Decoders struct {
 
 // show returns the contents of a question or an answer if a simulation keeps a record, and otherwise "".
 func (e *Endpoint) show(ctx context.Context, tag byte, body []byte) string {
-	world, simulated := seam.From(ctx).(interface{ Recording() bool })
-	if !simulated || !world.Recording() {
+	world := seam.From(ctx)
+	if world == nil || !world.Recording() {
 		return ""
 	}
 	decode := e.codec.Question
