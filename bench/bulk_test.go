@@ -18,6 +18,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/blockfetch"
+	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/registry"
 )
 
@@ -62,27 +63,20 @@ func (b bulk) Range(context.Context, chain.Point, chain.Point) iter.Seq2[chain.B
 
 // fetch asks for range after range, and takes the next body when it has checked the one before.
 func (b bulk) fetch(ctx context.Context, c p2p.Conn, took func(time.Duration)) error {
-	idle, _ := blockfetch.NewInitiator(ctx, c)
+	s := p2p.NewSession(ctx, blockfetch.Protocol(), table.Initiator, c)
 	for {
-		busy, err := idle.RequestRange(new(blockfetch.MsgRequestRange))
-		if err != nil {
+		if err := s.Send(new(blockfetch.MsgRequestRange)); err != nil {
 			return err
 		}
-		answer, err := busy.Recv()
-		if err != nil {
-			return err
-		}
-		streaming := answer.(*blockfetch.InitiatorBusyStartBatch).Next
 		for more := true; more; {
-			m, err := streaming.Recv()
+			m, err := s.Recv()
 			if err != nil {
 				return err
 			}
 			switch m := m.(type) {
-			case *blockfetch.InitiatorStreamingBatchDone:
-				idle, more = m.Next, false
-			case *blockfetch.InitiatorStreamingChunk:
-				streaming = m.Next
+			case *blockfetch.MsgBatchDone:
+				more = false
+			case *blockfetch.MsgChunk:
 				if len(m.Part) == headBytes {
 					took(late(m.Part))
 				} else if err := b.check(m.Part); err != nil {

@@ -36,7 +36,7 @@ func TestGolden(t *testing.T) {
 }
 
 func TestGenerated(t *testing.T) {
-	files, err := gen.Files(Protocol(), gen.Config{Package: "advertise"})
+	files, err := gen.Files(Protocol(), gen.Config{Package: "advertise", Unexported: true})
 	require.NoError(t, errors.Join(err, gen.Check(".", files)))
 }
 

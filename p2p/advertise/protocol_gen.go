@@ -14,145 +14,145 @@ import (
 // sharedTable is that of all sessions. It is never written.
 var sharedTable = Protocol()
 
-// NewInitiator starts advertise/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newInitiator starts advertise/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
+func newInitiator(ctx context.Context, c p2p.Conn) (initiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn()}, s
+	return initiatorIdle{s.Turn()}, s
 }
 
-// InitiatorIdle is the initiator in state Idle: it sends Request or Done.
+// initiatorIdle is the initiator in state Idle: it sends Request or Done.
 //
 //p2p:linear
-type InitiatorIdle struct {
+type initiatorIdle struct {
 	turn p2p.Turn
 }
 
 // Request sends a Request and goes to Bodies.
-func (s InitiatorIdle) Request(m *MsgRequest) (InitiatorBodies, error) {
+func (s initiatorIdle) Request(m *MsgRequest) (initiatorBodies, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorBodies{next}, err
+	return initiatorBodies{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
-func (s InitiatorIdle) Done() error {
+func (s initiatorIdle) Done() error {
 	_, err := s.turn.Send(new(MsgDone))
 	return err
 }
 
-// InitiatorBodies is the initiator in state Bodies: it receives Body or End.
+// initiatorBodies is the initiator in state Bodies: it receives Body or End.
 //
 //p2p:linear
-type InitiatorBodies struct {
+type initiatorBodies struct {
 	turn p2p.Turn
 }
 
-// InitiatorBodiesMsg is what can come in Bodies: one of
-//   - *InitiatorBodiesBody
-//   - *InitiatorBodiesEnd
+// initiatorBodiesMsg is what can come in Bodies: one of
+//   - *initiatorBodiesBody
+//   - *initiatorBodiesEnd
 //
 //p2p:answers
 //sumtype:decl
-type InitiatorBodiesMsg interface{ isInitiatorBodies() }
+type initiatorBodiesMsg interface{ isinitiatorBodies() }
 
-// InitiatorBodiesBody is a Body that came in Bodies.
-type InitiatorBodiesBody struct {
+// initiatorBodiesBody is a Body that came in Bodies.
+type initiatorBodiesBody struct {
 	*MsgBody
-	Next InitiatorBodies
+	Next initiatorBodies
 }
 
-func (*InitiatorBodiesBody) isInitiatorBodies() {}
+func (*initiatorBodiesBody) isinitiatorBodies() {}
 
-// InitiatorBodiesEnd is a End that came in Bodies.
-type InitiatorBodiesEnd struct {
-	Next InitiatorIdle
+// initiatorBodiesEnd is a End that came in Bodies.
+type initiatorBodiesEnd struct {
+	Next initiatorIdle
 }
 
-func (*InitiatorBodiesEnd) isInitiatorBodies() {}
+func (*initiatorBodiesEnd) isinitiatorBodies() {}
 
 // Recv waits up to 30s for one of its messages. The answer and the message in it are the caller's to keep.
-func (s InitiatorBodies) Recv() (InitiatorBodiesMsg, error) {
+func (s initiatorBodies) Recv() (initiatorBodiesMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgBody:
-		return &InitiatorBodiesBody{m, InitiatorBodies{next}}, nil
+		return &initiatorBodiesBody{m, initiatorBodies{next}}, nil
 	case *MsgEnd:
-		return &InitiatorBodiesEnd{InitiatorIdle{next}}, nil
+		return &initiatorBodiesEnd{initiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// NewResponder starts advertise/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newResponder starts advertise/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
+func newResponder(ctx context.Context, c p2p.Conn) (responderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn()}, s
+	return responderIdle{s.Turn()}, s
 }
 
-// ResponderIdle is the responder in state Idle: it receives Request or Done.
+// responderIdle is the responder in state Idle: it receives Request or Done.
 //
 //p2p:linear
-type ResponderIdle struct {
+type responderIdle struct {
 	turn p2p.Turn
 }
 
-// ResponderIdleMsg is what can come in Idle: one of
-//   - *ResponderIdleRequest
-//   - *ResponderIdleDone
+// responderIdleMsg is what can come in Idle: one of
+//   - *responderIdleRequest
+//   - *responderIdleDone
 //
 //p2p:answers
 //sumtype:decl
-type ResponderIdleMsg interface{ isResponderIdle() }
+type responderIdleMsg interface{ isresponderIdle() }
 
-// ResponderIdleRequest is a Request that came in Idle.
-type ResponderIdleRequest struct {
+// responderIdleRequest is a Request that came in Idle.
+type responderIdleRequest struct {
 	*MsgRequest
-	Next ResponderBodies
+	Next responderBodies
 }
 
-func (*ResponderIdleRequest) isResponderIdle() {}
+func (*responderIdleRequest) isresponderIdle() {}
 
-// ResponderIdleDone is a Done that came in Idle, and nothing can follow.
-type ResponderIdleDone struct {
+// responderIdleDone is a Done that came in Idle, and nothing can follow.
+type responderIdleDone struct {
 }
 
-func (*ResponderIdleDone) isResponderIdle() {}
+func (*responderIdleDone) isresponderIdle() {}
 
 // Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
-func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
+func (s responderIdle) Recv() (responderIdleMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgRequest:
-		return &ResponderIdleRequest{m, ResponderBodies{next}}, nil
+		return &responderIdleRequest{m, responderBodies{next}}, nil
 	case *MsgDone:
-		return &ResponderIdleDone{}, nil
+		return &responderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// ResponderBodies is the responder in state Bodies: it sends Body or End.
+// responderBodies is the responder in state Bodies: it sends Body or End.
 //
 //p2p:linear
-type ResponderBodies struct {
+type responderBodies struct {
 	turn p2p.Turn
 }
 
 // Body sends a Body and goes to Bodies.
-func (s ResponderBodies) Body(m *MsgBody) (ResponderBodies, error) {
+func (s responderBodies) Body(m *MsgBody) (responderBodies, error) {
 	next, err := s.turn.Send(m)
-	return ResponderBodies{next}, err
+	return responderBodies{next}, err
 }
 
 // End sends a End and goes to Idle.
-func (s ResponderBodies) End() (ResponderIdle, error) {
+func (s responderBodies) End() (responderIdle, error) {
 	next, err := s.turn.Send(new(MsgEnd))
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

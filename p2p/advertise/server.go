@@ -16,7 +16,7 @@ type Source interface {
 
 // Serve runs the responder's side until the client says Done (nil) or the session ends otherwise.
 func Serve(ctx context.Context, c p2p.Conn, src Source) error {
-	idle, s := NewResponder(ctx, c)
+	idle, s := newResponder(ctx, c)
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
 	for {
 		m, err := idle.Recv()
@@ -24,9 +24,9 @@ func Serve(ctx context.Context, c p2p.Conn, src Source) error {
 			return err
 		}
 		switch m := m.(type) {
-		case *ResponderIdleDone:
+		case *responderIdleDone:
 			return s.Close(closeLimit)
-		case *ResponderIdleRequest:
+		case *responderIdleRequest:
 			if idle, err = send(ctx, m.Next, m.IDs, src); err != nil {
 				return err
 			}
@@ -35,7 +35,7 @@ func Serve(ctx context.Context, c p2p.Conn, src Source) error {
 }
 
 // send gives what is there, as fast as the client reads.
-func send(ctx context.Context, bodies ResponderBodies, ids []chain.Hash, src Source) (idle ResponderIdle, err error) {
+func send(ctx context.Context, bodies responderBodies, ids []chain.Hash, src Source) (idle responderIdle, err error) {
 	for _, id := range ids {
 		body, err := stm.Query(ctx, func(tx *stm.Tx) []byte {
 			if b, ok := src.Body(tx, id); ok && len(b) <= BodyBytesMax {

@@ -163,7 +163,7 @@ func TestLyingServer(t *testing.T) {
 						)
 					}, dictate(c.says...), serving(source(all)))
 					var v *p2p.Violation
-					if !errors.As(ended[0], &v) || v.Kind != p2p.Invalid || v.State != StateStreaming || v.Peer != "0" {
+					if !errors.As(ended[0], &v) || v.Kind != p2p.Invalid || v.State != stateStreaming || v.Peer != "0" {
 						err = errors.Join(err, fmt.Errorf("the liar's session ended by %v", ended[0]))
 					}
 					if !errors.Is(ended[1], errEnough) {

@@ -16,7 +16,7 @@ import (
 )
 
 func TestGenerated(t *testing.T) {
-	files, err := gen.Files(Protocol(), gen.Config{Package: "blockfetch"})
+	files, err := gen.Files(Protocol(), gen.Config{Package: "blockfetch", Unexported: true})
 	require.NoError(t, errors.Join(err, gen.Check(".", files)))
 }
 
@@ -45,5 +45,5 @@ func FuzzMessages(f *testing.F) {
 
 // The largest chunk fits the state's limit.
 func TestLargestChunkFits(t *testing.T) {
-	p2ptest.Fits(t, Protocol(), &MsgChunk{Part: make([]byte, ChunkBytesMax)}, StateStreaming)
+	p2ptest.Fits(t, Protocol(), &MsgChunk{Part: make([]byte, ChunkBytesMax)}, stateStreaming)
 }

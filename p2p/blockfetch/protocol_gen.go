@@ -13,208 +13,208 @@ import (
 // sharedTable is that of all sessions. It is never written.
 var sharedTable = Protocol()
 
-// NewInitiator starts blockfetch/2 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newInitiator starts blockfetch/2 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
+func newInitiator(ctx context.Context, c p2p.Conn) (initiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn()}, s
+	return initiatorIdle{s.Turn()}, s
 }
 
-// InitiatorIdle is the initiator in state Idle: it sends RequestRange or ClientDone.
+// initiatorIdle is the initiator in state Idle: it sends RequestRange or ClientDone.
 //
 //p2p:linear
-type InitiatorIdle struct {
+type initiatorIdle struct {
 	turn p2p.Turn
 }
 
 // RequestRange sends a RequestRange and goes to Busy.
-func (s InitiatorIdle) RequestRange(m *MsgRequestRange) (InitiatorBusy, error) {
+func (s initiatorIdle) RequestRange(m *MsgRequestRange) (initiatorBusy, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorBusy{next}, err
+	return initiatorBusy{next}, err
 }
 
 // ClientDone sends a ClientDone, and nothing can follow.
-func (s InitiatorIdle) ClientDone() error {
+func (s initiatorIdle) ClientDone() error {
 	_, err := s.turn.Send(new(MsgClientDone))
 	return err
 }
 
-// InitiatorBusy is the initiator in state Busy: it receives StartBatch or NoBlocks.
+// initiatorBusy is the initiator in state Busy: it receives StartBatch or NoBlocks.
 //
 //p2p:linear
-type InitiatorBusy struct {
+type initiatorBusy struct {
 	turn p2p.Turn
 }
 
-// InitiatorBusyMsg is what can come in Busy: one of
-//   - *InitiatorBusyStartBatch
-//   - *InitiatorBusyNoBlocks
+// initiatorBusyMsg is what can come in Busy: one of
+//   - *initiatorBusyStartBatch
+//   - *initiatorBusyNoBlocks
 //
 //p2p:answers
 //sumtype:decl
-type InitiatorBusyMsg interface{ isInitiatorBusy() }
+type initiatorBusyMsg interface{ isinitiatorBusy() }
 
-// InitiatorBusyStartBatch is a StartBatch that came in Busy.
-type InitiatorBusyStartBatch struct {
-	Next InitiatorStreaming
+// initiatorBusyStartBatch is a StartBatch that came in Busy.
+type initiatorBusyStartBatch struct {
+	Next initiatorStreaming
 }
 
-func (*InitiatorBusyStartBatch) isInitiatorBusy() {}
+func (*initiatorBusyStartBatch) isinitiatorBusy() {}
 
-// InitiatorBusyNoBlocks is a NoBlocks that came in Busy.
-type InitiatorBusyNoBlocks struct {
-	Next InitiatorIdle
+// initiatorBusyNoBlocks is a NoBlocks that came in Busy.
+type initiatorBusyNoBlocks struct {
+	Next initiatorIdle
 }
 
-func (*InitiatorBusyNoBlocks) isInitiatorBusy() {}
+func (*initiatorBusyNoBlocks) isinitiatorBusy() {}
 
 // Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
-func (s InitiatorBusy) Recv() (InitiatorBusyMsg, error) {
+func (s initiatorBusy) Recv() (initiatorBusyMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m.(type) {
 	case *MsgStartBatch:
-		return &InitiatorBusyStartBatch{InitiatorStreaming{next}}, nil
+		return &initiatorBusyStartBatch{initiatorStreaming{next}}, nil
 	case *MsgNoBlocks:
-		return &InitiatorBusyNoBlocks{InitiatorIdle{next}}, nil
+		return &initiatorBusyNoBlocks{initiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// InitiatorStreaming is the initiator in state Streaming: it receives Chunk or BatchDone.
+// initiatorStreaming is the initiator in state Streaming: it receives Chunk or BatchDone.
 //
 //p2p:linear
-type InitiatorStreaming struct {
+type initiatorStreaming struct {
 	turn p2p.Turn
 }
 
-// InitiatorStreamingMsg is what can come in Streaming: one of
-//   - *InitiatorStreamingChunk
-//   - *InitiatorStreamingBatchDone
+// initiatorStreamingMsg is what can come in Streaming: one of
+//   - *initiatorStreamingChunk
+//   - *initiatorStreamingBatchDone
 //
 //p2p:answers
 //sumtype:decl
-type InitiatorStreamingMsg interface{ isInitiatorStreaming() }
+type initiatorStreamingMsg interface{ isinitiatorStreaming() }
 
-// InitiatorStreamingChunk is a Chunk that came in Streaming.
-type InitiatorStreamingChunk struct {
+// initiatorStreamingChunk is a Chunk that came in Streaming.
+type initiatorStreamingChunk struct {
 	*MsgChunk
-	Next InitiatorStreaming
+	Next initiatorStreaming
 }
 
-func (*InitiatorStreamingChunk) isInitiatorStreaming() {}
+func (*initiatorStreamingChunk) isinitiatorStreaming() {}
 
-// InitiatorStreamingBatchDone is a BatchDone that came in Streaming.
-type InitiatorStreamingBatchDone struct {
-	Next InitiatorIdle
+// initiatorStreamingBatchDone is a BatchDone that came in Streaming.
+type initiatorStreamingBatchDone struct {
+	Next initiatorIdle
 }
 
-func (*InitiatorStreamingBatchDone) isInitiatorStreaming() {}
+func (*initiatorStreamingBatchDone) isinitiatorStreaming() {}
 
 // Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
-func (s InitiatorStreaming) Recv() (InitiatorStreamingMsg, error) {
+func (s initiatorStreaming) Recv() (initiatorStreamingMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgChunk:
-		return &InitiatorStreamingChunk{m, InitiatorStreaming{next}}, nil
+		return &initiatorStreamingChunk{m, initiatorStreaming{next}}, nil
 	case *MsgBatchDone:
-		return &InitiatorStreamingBatchDone{InitiatorIdle{next}}, nil
+		return &initiatorStreamingBatchDone{initiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// NewResponder starts blockfetch/2 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newResponder starts blockfetch/2 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
+func newResponder(ctx context.Context, c p2p.Conn) (responderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn()}, s
+	return responderIdle{s.Turn()}, s
 }
 
-// ResponderIdle is the responder in state Idle: it receives RequestRange or ClientDone.
+// responderIdle is the responder in state Idle: it receives RequestRange or ClientDone.
 //
 //p2p:linear
-type ResponderIdle struct {
+type responderIdle struct {
 	turn p2p.Turn
 }
 
-// ResponderIdleMsg is what can come in Idle: one of
-//   - *ResponderIdleRequestRange
-//   - *ResponderIdleClientDone
+// responderIdleMsg is what can come in Idle: one of
+//   - *responderIdleRequestRange
+//   - *responderIdleClientDone
 //
 //p2p:answers
 //sumtype:decl
-type ResponderIdleMsg interface{ isResponderIdle() }
+type responderIdleMsg interface{ isresponderIdle() }
 
-// ResponderIdleRequestRange is a RequestRange that came in Idle.
-type ResponderIdleRequestRange struct {
+// responderIdleRequestRange is a RequestRange that came in Idle.
+type responderIdleRequestRange struct {
 	*MsgRequestRange
-	Next ResponderBusy
+	Next responderBusy
 }
 
-func (*ResponderIdleRequestRange) isResponderIdle() {}
+func (*responderIdleRequestRange) isresponderIdle() {}
 
-// ResponderIdleClientDone is a ClientDone that came in Idle, and nothing can follow.
-type ResponderIdleClientDone struct {
+// responderIdleClientDone is a ClientDone that came in Idle, and nothing can follow.
+type responderIdleClientDone struct {
 }
 
-func (*ResponderIdleClientDone) isResponderIdle() {}
+func (*responderIdleClientDone) isresponderIdle() {}
 
 // Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
-func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
+func (s responderIdle) Recv() (responderIdleMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgRequestRange:
-		return &ResponderIdleRequestRange{m, ResponderBusy{next}}, nil
+		return &responderIdleRequestRange{m, responderBusy{next}}, nil
 	case *MsgClientDone:
-		return &ResponderIdleClientDone{}, nil
+		return &responderIdleClientDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// ResponderBusy is the responder in state Busy: it sends StartBatch or NoBlocks.
+// responderBusy is the responder in state Busy: it sends StartBatch or NoBlocks.
 //
 //p2p:linear
-type ResponderBusy struct {
+type responderBusy struct {
 	turn p2p.Turn
 }
 
 // StartBatch sends a StartBatch and goes to Streaming.
-func (s ResponderBusy) StartBatch() (ResponderStreaming, error) {
+func (s responderBusy) StartBatch() (responderStreaming, error) {
 	next, err := s.turn.Send(new(MsgStartBatch))
-	return ResponderStreaming{next}, err
+	return responderStreaming{next}, err
 }
 
 // NoBlocks sends a NoBlocks and goes to Idle.
-func (s ResponderBusy) NoBlocks() (ResponderIdle, error) {
+func (s responderBusy) NoBlocks() (responderIdle, error) {
 	next, err := s.turn.Send(new(MsgNoBlocks))
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
-// ResponderStreaming is the responder in state Streaming: it sends Chunk or BatchDone.
+// responderStreaming is the responder in state Streaming: it sends Chunk or BatchDone.
 //
 //p2p:linear
-type ResponderStreaming struct {
+type responderStreaming struct {
 	turn p2p.Turn
 }
 
 // Chunk sends a Chunk and goes to Streaming.
-func (s ResponderStreaming) Chunk(m *MsgChunk) (ResponderStreaming, error) {
+func (s responderStreaming) Chunk(m *MsgChunk) (responderStreaming, error) {
 	next, err := s.turn.Send(m)
-	return ResponderStreaming{next}, err
+	return responderStreaming{next}, err
 }
 
 // BatchDone sends a BatchDone and goes to Idle.
-func (s ResponderStreaming) BatchDone() (ResponderIdle, error) {
+func (s responderStreaming) BatchDone() (responderIdle, error) {
 	next, err := s.turn.Send(new(MsgBatchDone))
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

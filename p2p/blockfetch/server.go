@@ -21,7 +21,7 @@ const closeLimit = 5 * time.Second
 
 // Serve runs the responder's side until the client says ClientDone (nil) or the session ends otherwise.
 func Serve(ctx context.Context, c p2p.Conn, src Source) error {
-	idle, s := NewResponder(ctx, c)
+	idle, s := newResponder(ctx, c)
 	defer func() { _ = s.Close(closeLimit) }() // if it has not ended by an error of its own, what was sent still arrives
 	for {
 		m, err := idle.Recv()
@@ -29,9 +29,9 @@ func Serve(ctx context.Context, c p2p.Conn, src Source) error {
 			return err
 		}
 		switch m := m.(type) {
-		case *ResponderIdleClientDone:
+		case *responderIdleClientDone:
 			return s.Close(closeLimit)
-		case *ResponderIdleRequestRange:
+		case *responderIdleRequestRange:
 			if idle, err = serveRange(ctx, m.Next, src, m.MsgRequestRange); err != nil {
 				return err
 			}
@@ -40,8 +40,8 @@ func Serve(ctx context.Context, c p2p.Conn, src Source) error {
 }
 
 // serveRange sends as fast as the client reads. A range that is lost on the way ends the session: the client asks again elsewhere.
-func serveRange(ctx context.Context, busy ResponderBusy, src Source, r *MsgRequestRange) (idle ResponderIdle, err error) {
-	started, streaming := false, ResponderStreaming{}
+func serveRange(ctx context.Context, busy responderBusy, src Source, r *MsgRequestRange) (idle responderIdle, err error) {
+	started, streaming := false, responderStreaming{}
 	for b, err := range src.Range(ctx, r.From, r.To) {
 		switch {
 		case err != nil && ctx.Err() != nil:
@@ -67,7 +67,7 @@ func serveRange(ctx context.Context, busy ResponderBusy, src Source, r *MsgReque
 	return streaming.BatchDone()
 }
 
-func serveBody(streaming ResponderStreaming, body []byte) (ResponderStreaming, error) {
+func serveBody(streaming responderStreaming, body []byte) (responderStreaming, error) {
 	for {
 		part := body[:min(len(body), ChunkBytesMax)]
 		next, err := streaming.Chunk(&MsgChunk{Part: part})

@@ -39,7 +39,7 @@ func requestOnce(t *testing.T, src Source, limit time.Duration) (heard []table.M
 			})
 			s := p2p.NewSession(ctx, Protocol(), table.Initiator, p2p.Conn{Stream: a})
 			require.NoError(t, s.Send(&MsgRequestRange{}))
-			for s.State() != StateIdle {
+			for s.State() != stateIdle {
 				m, err := s.Recv()
 				if err != nil {
 					return nil

@@ -29,7 +29,7 @@ func TestGolden(t *testing.T) {
 }
 
 func TestGenerated(t *testing.T) {
-	files, err := gen.Files(Protocol(), gen.Config{Package: "facts"})
+	files, err := gen.Files(Protocol(), gen.Config{Package: "facts", Unexported: true})
 	require.NoError(t, errors.Join(err, gen.Check(".", files)))
 }
 

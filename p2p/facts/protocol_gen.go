@@ -14,240 +14,240 @@ import (
 // sharedTable is that of all sessions. It is never written.
 var sharedTable = Protocol()
 
-// NewInitiator starts facts/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newInitiator starts facts/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorStart, *p2p.Session) {
+func newInitiator(ctx context.Context, c p2p.Conn) (initiatorStart, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorStart{s.Turn()}, s
+	return initiatorStart{s.Turn()}, s
 }
 
-// InitiatorStart is the initiator in state Start: it sends Begin.
+// initiatorStart is the initiator in state Start: it sends Begin.
 //
 //p2p:linear
-type InitiatorStart struct {
+type initiatorStart struct {
 	turn p2p.Turn
 }
 
 // Begin sends a Begin and goes to Idle.
-func (s InitiatorStart) Begin(m *MsgBegin) (InitiatorIdle, error) {
+func (s initiatorStart) Begin(m *MsgBegin) (initiatorIdle, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorIdle{next}, err
+	return initiatorIdle{next}, err
 }
 
-// InitiatorIdle is the initiator in state Idle: it sends Grant or Done.
+// initiatorIdle is the initiator in state Idle: it sends Grant or Done.
 //
 //p2p:linear
-type InitiatorIdle struct {
+type initiatorIdle struct {
 	turn p2p.Turn
 }
 
 // Pipeline is for sending up to 2 Grant before the first is answered.
-func (s InitiatorIdle) Pipeline() InitiatorIdlePipeline { return InitiatorIdlePipeline{s.turn} }
+func (s initiatorIdle) Pipeline() initiatorIdlePipeline { return initiatorIdlePipeline{s.turn} }
 
 // Grant sends a Grant and goes to Streaming.
-func (s InitiatorIdle) Grant(m *MsgGrant) (InitiatorStreaming, error) {
+func (s initiatorIdle) Grant(m *MsgGrant) (initiatorStreaming, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorStreaming{next}, err
+	return initiatorStreaming{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
-func (s InitiatorIdle) Done() error {
+func (s initiatorIdle) Done() error {
 	_, err := s.turn.Send(new(MsgDone))
 	return err
 }
 
-// InitiatorStreaming is the initiator in state Streaming: it receives Facts or Spent.
+// initiatorStreaming is the initiator in state Streaming: it receives Facts or Spent.
 //
 //p2p:linear
-type InitiatorStreaming struct {
+type initiatorStreaming struct {
 	turn p2p.Turn
 }
 
-// InitiatorStreamingMsg is what can come in Streaming: one of
-//   - *InitiatorStreamingFacts
-//   - *InitiatorStreamingSpent
+// initiatorStreamingMsg is what can come in Streaming: one of
+//   - *initiatorStreamingFacts
+//   - *initiatorStreamingSpent
 //
 //p2p:answers
 //sumtype:decl
-type InitiatorStreamingMsg interface{ isInitiatorStreaming() }
+type initiatorStreamingMsg interface{ isinitiatorStreaming() }
 
-// InitiatorStreamingFacts is a Facts that came in Streaming.
-type InitiatorStreamingFacts struct {
+// initiatorStreamingFacts is a Facts that came in Streaming.
+type initiatorStreamingFacts struct {
 	*MsgFacts
-	Next InitiatorStreaming
+	Next initiatorStreaming
 }
 
-func (*InitiatorStreamingFacts) isInitiatorStreaming() {}
+func (*initiatorStreamingFacts) isinitiatorStreaming() {}
 
-// InitiatorStreamingSpent is a Spent that came in Streaming.
-type InitiatorStreamingSpent struct {
-	Next InitiatorIdle
+// initiatorStreamingSpent is a Spent that came in Streaming.
+type initiatorStreamingSpent struct {
+	Next initiatorIdle
 }
 
-func (*InitiatorStreamingSpent) isInitiatorStreaming() {}
+func (*initiatorStreamingSpent) isinitiatorStreaming() {}
 
 // Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
-func (s InitiatorStreaming) Recv() (InitiatorStreamingMsg, error) {
+func (s initiatorStreaming) Recv() (initiatorStreamingMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgFacts:
-		return &InitiatorStreamingFacts{m, InitiatorStreaming{next}}, nil
+		return &initiatorStreamingFacts{m, initiatorStreaming{next}}, nil
 	case *MsgSpent:
-		return &InitiatorStreamingSpent{InitiatorIdle{next}}, nil
+		return &initiatorStreamingSpent{initiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// InitiatorIdlePipeline is the initiator in state IdlePipeline: it sends Grant ahead, and receives Facts or Spent.
+// initiatorIdlePipeline is the initiator in state IdlePipeline: it sends Grant ahead, and receives Facts or Spent.
 //
 //p2p:linear
-type InitiatorIdlePipeline struct {
+type initiatorIdlePipeline struct {
 	turn p2p.Turn
 }
 
 // Grant sends a Grant ahead; its answers come after those to the ones before. Call it while there is Room.
-func (s InitiatorIdlePipeline) Grant(m *MsgGrant) (InitiatorIdlePipeline, error) {
+func (s initiatorIdlePipeline) Grant(m *MsgGrant) (initiatorIdlePipeline, error) {
 	next, err := s.turn.Ahead(m)
-	return InitiatorIdlePipeline{next}, err
+	return initiatorIdlePipeline{next}, err
 }
 
 // Room says whether to send another now: up to 2, and then again once no more than 1 are not answered.
-func (s InitiatorIdlePipeline) Room() bool { return s.turn.Room() }
+func (s initiatorIdlePipeline) Room() bool { return s.turn.Room() }
 
 // Idle is the state that the pipeline began in, once every Grant is answered; before that it is an error, which ends the session.
-func (s InitiatorIdlePipeline) Idle() (InitiatorIdle, error) {
-	return InitiatorIdle{s.turn}, s.turn.Drained()
+func (s initiatorIdlePipeline) Idle() (initiatorIdle, error) {
+	return initiatorIdle{s.turn}, s.turn.Drained()
 }
 
-// InitiatorIdlePipelineMsg is what can come in IdlePipeline: one of
-//   - *InitiatorIdlePipelineFacts
-//   - *InitiatorIdlePipelineSpent
+// initiatorIdlePipelineMsg is what can come in IdlePipeline: one of
+//   - *initiatorIdlePipelineFacts
+//   - *initiatorIdlePipelineSpent
 //
 //p2p:answers
 //sumtype:decl
-type InitiatorIdlePipelineMsg interface{ isInitiatorIdlePipeline() }
+type initiatorIdlePipelineMsg interface{ isinitiatorIdlePipeline() }
 
-// InitiatorIdlePipelineFacts is a Facts that came in IdlePipeline.
-type InitiatorIdlePipelineFacts struct {
+// initiatorIdlePipelineFacts is a Facts that came in IdlePipeline.
+type initiatorIdlePipelineFacts struct {
 	*MsgFacts
-	Next InitiatorIdlePipeline
+	Next initiatorIdlePipeline
 }
 
-func (*InitiatorIdlePipelineFacts) isInitiatorIdlePipeline() {}
+func (*initiatorIdlePipelineFacts) isinitiatorIdlePipeline() {}
 
-// InitiatorIdlePipelineSpent is a Spent that came in IdlePipeline.
-type InitiatorIdlePipelineSpent struct {
-	Next InitiatorIdlePipeline
+// initiatorIdlePipelineSpent is a Spent that came in IdlePipeline.
+type initiatorIdlePipelineSpent struct {
+	Next initiatorIdlePipeline
 }
 
-func (*InitiatorIdlePipelineSpent) isInitiatorIdlePipeline() {}
+func (*initiatorIdlePipelineSpent) isinitiatorIdlePipeline() {}
 
 // Recv waits as long as an answer to Grant may take for one of its messages. The answer and the message in it are the caller's to keep.
-func (s InitiatorIdlePipeline) Recv() (InitiatorIdlePipelineMsg, error) {
+func (s initiatorIdlePipeline) Recv() (initiatorIdlePipelineMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgFacts:
-		return &InitiatorIdlePipelineFacts{m, InitiatorIdlePipeline{next}}, nil
+		return &initiatorIdlePipelineFacts{m, initiatorIdlePipeline{next}}, nil
 	case *MsgSpent:
-		return &InitiatorIdlePipelineSpent{InitiatorIdlePipeline{next}}, nil
+		return &initiatorIdlePipelineSpent{initiatorIdlePipeline{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// NewResponder starts facts/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newResponder starts facts/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewResponder(ctx context.Context, c p2p.Conn) (ResponderStart, *p2p.Session) {
+func newResponder(ctx context.Context, c p2p.Conn) (responderStart, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderStart{s.Turn()}, s
+	return responderStart{s.Turn()}, s
 }
 
-// ResponderStart is the responder in state Start: it receives Begin.
+// responderStart is the responder in state Start: it receives Begin.
 //
 //p2p:linear
-type ResponderStart struct {
+type responderStart struct {
 	turn p2p.Turn
 }
 
 // Recv waits up to 10s for a Begin, which leads to Idle. The message is the caller's to keep.
-func (s ResponderStart) Recv() (*MsgBegin, ResponderIdle, error) {
+func (s responderStart) Recv() (*MsgBegin, responderIdle, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
-		return nil, ResponderIdle{}, err
+		return nil, responderIdle{}, err
 	}
 	got, ok := m.(*MsgBegin)
 	if !ok {
-		return nil, ResponderIdle{}, s.turn.Misfit(m)
+		return nil, responderIdle{}, s.turn.Misfit(m)
 	}
-	return got, ResponderIdle{next}, nil
+	return got, responderIdle{next}, nil
 }
 
-// ResponderIdle is the responder in state Idle: it receives Grant or Done.
+// responderIdle is the responder in state Idle: it receives Grant or Done.
 //
 //p2p:linear
-type ResponderIdle struct {
+type responderIdle struct {
 	turn p2p.Turn
 }
 
-// ResponderIdleMsg is what can come in Idle: one of
-//   - *ResponderIdleGrant
-//   - *ResponderIdleDone
+// responderIdleMsg is what can come in Idle: one of
+//   - *responderIdleGrant
+//   - *responderIdleDone
 //
 //p2p:answers
 //sumtype:decl
-type ResponderIdleMsg interface{ isResponderIdle() }
+type responderIdleMsg interface{ isresponderIdle() }
 
-// ResponderIdleGrant is a Grant that came in Idle.
-type ResponderIdleGrant struct {
+// responderIdleGrant is a Grant that came in Idle.
+type responderIdleGrant struct {
 	*MsgGrant
-	Next ResponderStreaming
+	Next responderStreaming
 }
 
-func (*ResponderIdleGrant) isResponderIdle() {}
+func (*responderIdleGrant) isresponderIdle() {}
 
-// ResponderIdleDone is a Done that came in Idle, and nothing can follow.
-type ResponderIdleDone struct {
+// responderIdleDone is a Done that came in Idle, and nothing can follow.
+type responderIdleDone struct {
 }
 
-func (*ResponderIdleDone) isResponderIdle() {}
+func (*responderIdleDone) isresponderIdle() {}
 
 // Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
-func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
+func (s responderIdle) Recv() (responderIdleMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgGrant:
-		return &ResponderIdleGrant{m, ResponderStreaming{next}}, nil
+		return &responderIdleGrant{m, responderStreaming{next}}, nil
 	case *MsgDone:
-		return &ResponderIdleDone{}, nil
+		return &responderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// ResponderStreaming is the responder in state Streaming: it sends Facts or Spent.
+// responderStreaming is the responder in state Streaming: it sends Facts or Spent.
 //
 //p2p:linear
-type ResponderStreaming struct {
+type responderStreaming struct {
 	turn p2p.Turn
 }
 
 // Facts sends a Facts and goes to Streaming.
-func (s ResponderStreaming) Facts(m *MsgFacts) (ResponderStreaming, error) {
+func (s responderStreaming) Facts(m *MsgFacts) (responderStreaming, error) {
 	next, err := s.turn.Send(m)
-	return ResponderStreaming{next}, err
+	return responderStreaming{next}, err
 }
 
 // Spent sends a Spent and goes to Idle.
-func (s ResponderStreaming) Spent() (ResponderIdle, error) {
+func (s responderStreaming) Spent() (responderIdle, error) {
 	next, err := s.turn.Send(new(MsgSpent))
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -68,7 +68,7 @@ func Propose(ctx context.Context, c p2p.Conn, cfg Config) (version uint16, err e
 	if err := cfg.check(); err != nil {
 		return 0, err
 	}
-	propose, s := NewInitiator(ctx, c)
+	propose, s := newInitiator(ctx, c)
 	defer func() {
 		if e := s.Close(closeLimit); err == nil {
 			err = e
@@ -80,27 +80,27 @@ func Propose(ctx context.Context, c p2p.Conn, cfg Config) (version uint16, err e
 	}
 	m, err := confirm.Recv()
 	switch m := m.(type) {
-	case *InitiatorConfirmAccept:
+	case *initiatorConfirmAccept:
 		return cfg.accepted(s, m.Version)
-	case *InitiatorConfirmRefuse:
+	case *initiatorConfirmRefuse:
 		return 0, cfg.refusal(c.Peer, m.Field, m.Value)
-	case *InitiatorConfirmAskConsensus:
+	case *initiatorConfirmAskConsensus:
 		return cfg.declare(s, m.Next)
 	}
 	return 0, err
 }
 
 // declare names our consensus protocol and returns the version that the responder then accepts.
-func (c Config) declare(s *p2p.Session, declare InitiatorDeclare) (uint16, error) {
+func (c Config) declare(s *p2p.Session, declare initiatorDeclare) (uint16, error) {
 	decide, err := declare.Consensus(&MsgConsensus{Name: c.value(FieldConsensus)})
 	if err != nil {
 		return 0, err
 	}
 	m, err := decide.Recv()
 	switch m := m.(type) {
-	case *InitiatorDecideAccept:
+	case *initiatorDecideAccept:
 		return c.accepted(s, m.Version)
-	case *InitiatorDecideRefuse:
+	case *initiatorDecideRefuse:
 		return 0, c.refusal(s.Peer(), m.Field, m.Value)
 	}
 	return 0, err
@@ -123,7 +123,7 @@ func Answer(ctx context.Context, c p2p.Conn, cfg Config) (version uint16, err er
 	if err := cfg.check(); err != nil {
 		return 0, err
 	}
-	propose, s := NewResponder(ctx, c)
+	propose, s := newResponder(ctx, c)
 	defer func() {
 		if e := s.Close(closeLimit); err == nil {
 			err = e

@@ -124,7 +124,7 @@ func TestAcceptsOtherVersion(t *testing.T) {
 			})
 			_, err := Propose(ctx, p2p.Conn{Peer: "liar", Stream: a}, config("n", "g", 1, 2))
 			var v *p2p.Violation
-			if !errors.As(err, &v) || v.Kind != p2p.Invalid || v.State != StateConfirm {
+			if !errors.As(err, &v) || v.Kind != p2p.Invalid || v.State != stateConfirm {
 				return fmt.Errorf("ended by %v", err)
 			}
 			return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/synodkit/synod/p2p/table"
 )
 
-//go:generate go run github.com/synodkit/synod/p2p/protogen
+//go:generate go run github.com/synodkit/synod/p2p/protogen -unexported
 
 const (
 	networkBytesMax = 64
@@ -20,30 +20,30 @@ const (
 
 // The states.
 const (
-	StatePropose table.StateID = "Propose"
-	StateConfirm table.StateID = "Confirm"
-	StateDeclare table.StateID = "Declare"
-	StateDecide  table.StateID = "Decide"
-	StateDone    table.StateID = "Done"
+	statePropose table.StateID = "Propose"
+	stateConfirm table.StateID = "Confirm"
+	stateDeclare table.StateID = "Declare"
+	stateDecide  table.StateID = "Decide"
+	stateDone    table.StateID = "Done"
 )
 
 // Protocol is the table.
 func Protocol() *table.Protocol {
 	return &table.Protocol{
-		Name: "handshake", Version: 1, Initial: StatePropose,
+		Name: "handshake", Version: 1, Initial: statePropose,
 		States: []table.State{
-			{Name: StatePropose, Agency: table.Initiator, BytesMax: 256, Timeout: limit},
-			{Name: StateConfirm, Agency: table.Responder, BytesMax: 512, Timeout: limit},
-			{Name: StateDeclare, Agency: table.Initiator, BytesMax: 512, Timeout: limit},
-			{Name: StateDecide, Agency: table.Responder, BytesMax: 512, Timeout: limit},
-			{Name: StateDone},
+			{Name: statePropose, Agency: table.Initiator, BytesMax: 256, Timeout: limit},
+			{Name: stateConfirm, Agency: table.Responder, BytesMax: 512, Timeout: limit},
+			{Name: stateDeclare, Agency: table.Initiator, BytesMax: 512, Timeout: limit},
+			{Name: stateDecide, Agency: table.Responder, BytesMax: 512, Timeout: limit},
+			{Name: stateDone},
 		},
 		Messages: []table.MessageSpec{
-			{Tag: 0, Name: "Propose", From: []table.StateID{StatePropose}, To: StateConfirm, New: table.New[MsgPropose]},
-			{Tag: 1, Name: "Accept", From: []table.StateID{StateConfirm, StateDecide}, To: StateDone, New: table.New[MsgAccept]},
-			{Tag: 2, Name: "Refuse", From: []table.StateID{StateConfirm, StateDecide}, To: StateDone, New: table.New[MsgRefuse]},
-			{Tag: 3, Name: "AskConsensus", From: []table.StateID{StateConfirm}, To: StateDeclare, New: table.New[MsgAskConsensus]},
-			{Tag: 4, Name: "Consensus", From: []table.StateID{StateDeclare}, To: StateDecide, New: table.New[MsgConsensus]},
+			{Tag: 0, Name: "Propose", From: []table.StateID{statePropose}, To: stateConfirm, New: table.New[MsgPropose]},
+			{Tag: 1, Name: "Accept", From: []table.StateID{stateConfirm, stateDecide}, To: stateDone, New: table.New[MsgAccept]},
+			{Tag: 2, Name: "Refuse", From: []table.StateID{stateConfirm, stateDecide}, To: stateDone, New: table.New[MsgRefuse]},
+			{Tag: 3, Name: "AskConsensus", From: []table.StateID{stateConfirm}, To: stateDeclare, New: table.New[MsgAskConsensus]},
+			{Tag: 4, Name: "Consensus", From: []table.StateID{stateDeclare}, To: stateDecide, New: table.New[MsgConsensus]},
 		},
 	}
 }

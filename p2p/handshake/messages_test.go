@@ -14,7 +14,7 @@ import (
 )
 
 func TestGenerated(t *testing.T) {
-	files, err := gen.Files(Protocol(), gen.Config{Package: "handshake"})
+	files, err := gen.Files(Protocol(), gen.Config{Package: "handshake", Unexported: true})
 	require.NoError(t, errors.Join(err, gen.Check(".", files)))
 }
 

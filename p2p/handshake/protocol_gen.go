@@ -15,224 +15,224 @@ import (
 // sharedTable is that of all sessions. It is never written.
 var sharedTable = Protocol()
 
-// NewInitiator starts handshake/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newInitiator starts handshake/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorPropose, *p2p.Session) {
+func newInitiator(ctx context.Context, c p2p.Conn) (initiatorPropose, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorPropose{s.Turn()}, s
+	return initiatorPropose{s.Turn()}, s
 }
 
-// InitiatorPropose is the initiator in state Propose: it sends Propose.
+// initiatorPropose is the initiator in state Propose: it sends Propose.
 //
 //p2p:linear
-type InitiatorPropose struct {
+type initiatorPropose struct {
 	turn p2p.Turn
 }
 
 // Propose sends a Propose and goes to Confirm.
-func (s InitiatorPropose) Propose(m *MsgPropose) (InitiatorConfirm, error) {
+func (s initiatorPropose) Propose(m *MsgPropose) (initiatorConfirm, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorConfirm{next}, err
+	return initiatorConfirm{next}, err
 }
 
-// InitiatorConfirm is the initiator in state Confirm: it receives Accept, Refuse or AskConsensus.
+// initiatorConfirm is the initiator in state Confirm: it receives Accept, Refuse or AskConsensus.
 //
 //p2p:linear
-type InitiatorConfirm struct {
+type initiatorConfirm struct {
 	turn p2p.Turn
 }
 
-// InitiatorConfirmMsg is what can come in Confirm: one of
-//   - *InitiatorConfirmAccept
-//   - *InitiatorConfirmRefuse
-//   - *InitiatorConfirmAskConsensus
+// initiatorConfirmMsg is what can come in Confirm: one of
+//   - *initiatorConfirmAccept
+//   - *initiatorConfirmRefuse
+//   - *initiatorConfirmAskConsensus
 //
 //p2p:answers
 //sumtype:decl
-type InitiatorConfirmMsg interface{ isInitiatorConfirm() }
+type initiatorConfirmMsg interface{ isinitiatorConfirm() }
 
-// InitiatorConfirmAccept is a Accept that came in Confirm, and nothing can follow.
-type InitiatorConfirmAccept struct {
+// initiatorConfirmAccept is a Accept that came in Confirm, and nothing can follow.
+type initiatorConfirmAccept struct {
 	*MsgAccept
 }
 
-func (*InitiatorConfirmAccept) isInitiatorConfirm() {}
+func (*initiatorConfirmAccept) isinitiatorConfirm() {}
 
-// InitiatorConfirmRefuse is a Refuse that came in Confirm, and nothing can follow.
-type InitiatorConfirmRefuse struct {
+// initiatorConfirmRefuse is a Refuse that came in Confirm, and nothing can follow.
+type initiatorConfirmRefuse struct {
 	*MsgRefuse
 }
 
-func (*InitiatorConfirmRefuse) isInitiatorConfirm() {}
+func (*initiatorConfirmRefuse) isinitiatorConfirm() {}
 
-// InitiatorConfirmAskConsensus is a AskConsensus that came in Confirm.
-type InitiatorConfirmAskConsensus struct {
-	Next InitiatorDeclare
+// initiatorConfirmAskConsensus is a AskConsensus that came in Confirm.
+type initiatorConfirmAskConsensus struct {
+	Next initiatorDeclare
 }
 
-func (*InitiatorConfirmAskConsensus) isInitiatorConfirm() {}
+func (*initiatorConfirmAskConsensus) isinitiatorConfirm() {}
 
 // Recv waits up to 10s for one of its messages. The answer and the message in it are the caller's to keep.
-func (s InitiatorConfirm) Recv() (InitiatorConfirmMsg, error) {
+func (s initiatorConfirm) Recv() (initiatorConfirmMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgAccept:
-		return &InitiatorConfirmAccept{m}, nil
+		return &initiatorConfirmAccept{m}, nil
 	case *MsgRefuse:
-		return &InitiatorConfirmRefuse{m}, nil
+		return &initiatorConfirmRefuse{m}, nil
 	case *MsgAskConsensus:
-		return &InitiatorConfirmAskConsensus{InitiatorDeclare{next}}, nil
+		return &initiatorConfirmAskConsensus{initiatorDeclare{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// InitiatorDeclare is the initiator in state Declare: it sends Consensus.
+// initiatorDeclare is the initiator in state Declare: it sends Consensus.
 //
 //p2p:linear
-type InitiatorDeclare struct {
+type initiatorDeclare struct {
 	turn p2p.Turn
 }
 
 // Consensus sends a Consensus and goes to Decide.
-func (s InitiatorDeclare) Consensus(m *MsgConsensus) (InitiatorDecide, error) {
+func (s initiatorDeclare) Consensus(m *MsgConsensus) (initiatorDecide, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorDecide{next}, err
+	return initiatorDecide{next}, err
 }
 
-// InitiatorDecide is the initiator in state Decide: it receives Accept or Refuse.
+// initiatorDecide is the initiator in state Decide: it receives Accept or Refuse.
 //
 //p2p:linear
-type InitiatorDecide struct {
+type initiatorDecide struct {
 	turn p2p.Turn
 }
 
-// InitiatorDecideMsg is what can come in Decide: one of
-//   - *InitiatorDecideAccept
-//   - *InitiatorDecideRefuse
+// initiatorDecideMsg is what can come in Decide: one of
+//   - *initiatorDecideAccept
+//   - *initiatorDecideRefuse
 //
 //p2p:answers
 //sumtype:decl
-type InitiatorDecideMsg interface{ isInitiatorDecide() }
+type initiatorDecideMsg interface{ isinitiatorDecide() }
 
-// InitiatorDecideAccept is a Accept that came in Decide, and nothing can follow.
-type InitiatorDecideAccept struct {
+// initiatorDecideAccept is a Accept that came in Decide, and nothing can follow.
+type initiatorDecideAccept struct {
 	*MsgAccept
 }
 
-func (*InitiatorDecideAccept) isInitiatorDecide() {}
+func (*initiatorDecideAccept) isinitiatorDecide() {}
 
-// InitiatorDecideRefuse is a Refuse that came in Decide, and nothing can follow.
-type InitiatorDecideRefuse struct {
+// initiatorDecideRefuse is a Refuse that came in Decide, and nothing can follow.
+type initiatorDecideRefuse struct {
 	*MsgRefuse
 }
 
-func (*InitiatorDecideRefuse) isInitiatorDecide() {}
+func (*initiatorDecideRefuse) isinitiatorDecide() {}
 
 // Recv waits up to 10s for one of its messages. The answer and the message in it are the caller's to keep.
-func (s InitiatorDecide) Recv() (InitiatorDecideMsg, error) {
+func (s initiatorDecide) Recv() (initiatorDecideMsg, error) {
 	m, _, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgAccept:
-		return &InitiatorDecideAccept{m}, nil
+		return &initiatorDecideAccept{m}, nil
 	case *MsgRefuse:
-		return &InitiatorDecideRefuse{m}, nil
+		return &initiatorDecideRefuse{m}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// NewResponder starts handshake/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newResponder starts handshake/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewResponder(ctx context.Context, c p2p.Conn) (ResponderPropose, *p2p.Session) {
+func newResponder(ctx context.Context, c p2p.Conn) (responderPropose, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderPropose{s.Turn()}, s
+	return responderPropose{s.Turn()}, s
 }
 
-// ResponderPropose is the responder in state Propose: it receives Propose.
+// responderPropose is the responder in state Propose: it receives Propose.
 //
 //p2p:linear
-type ResponderPropose struct {
+type responderPropose struct {
 	turn p2p.Turn
 }
 
 // Recv waits up to 10s for a Propose, which leads to Confirm. The message is the caller's to keep.
-func (s ResponderPropose) Recv() (*MsgPropose, ResponderConfirm, error) {
+func (s responderPropose) Recv() (*MsgPropose, responderConfirm, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
-		return nil, ResponderConfirm{}, err
+		return nil, responderConfirm{}, err
 	}
 	got, ok := m.(*MsgPropose)
 	if !ok {
-		return nil, ResponderConfirm{}, s.turn.Misfit(m)
+		return nil, responderConfirm{}, s.turn.Misfit(m)
 	}
-	return got, ResponderConfirm{next}, nil
+	return got, responderConfirm{next}, nil
 }
 
-// ResponderConfirm is the responder in state Confirm: it sends Accept, Refuse or AskConsensus.
+// responderConfirm is the responder in state Confirm: it sends Accept, Refuse or AskConsensus.
 //
 //p2p:linear
-type ResponderConfirm struct {
+type responderConfirm struct {
 	turn p2p.Turn
 }
 
 // Accept sends a Accept, and nothing can follow.
-func (s ResponderConfirm) Accept(m *MsgAccept) error {
+func (s responderConfirm) Accept(m *MsgAccept) error {
 	_, err := s.turn.Send(m)
 	return err
 }
 
 // Refuse sends a Refuse, and nothing can follow.
-func (s ResponderConfirm) Refuse(m *MsgRefuse) error {
+func (s responderConfirm) Refuse(m *MsgRefuse) error {
 	_, err := s.turn.Send(m)
 	return err
 }
 
 // AskConsensus sends a AskConsensus and goes to Declare.
-func (s ResponderConfirm) AskConsensus() (ResponderDeclare, error) {
+func (s responderConfirm) AskConsensus() (responderDeclare, error) {
 	next, err := s.turn.Send(new(MsgAskConsensus))
-	return ResponderDeclare{next}, err
+	return responderDeclare{next}, err
 }
 
-// ResponderDeclare is the responder in state Declare: it receives Consensus.
+// responderDeclare is the responder in state Declare: it receives Consensus.
 //
 //p2p:linear
-type ResponderDeclare struct {
+type responderDeclare struct {
 	turn p2p.Turn
 }
 
 // Recv waits up to 10s for a Consensus, which leads to Decide. The message is the caller's to keep.
-func (s ResponderDeclare) Recv() (*MsgConsensus, ResponderDecide, error) {
+func (s responderDeclare) Recv() (*MsgConsensus, responderDecide, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
-		return nil, ResponderDecide{}, err
+		return nil, responderDecide{}, err
 	}
 	got, ok := m.(*MsgConsensus)
 	if !ok {
-		return nil, ResponderDecide{}, s.turn.Misfit(m)
+		return nil, responderDecide{}, s.turn.Misfit(m)
 	}
-	return got, ResponderDecide{next}, nil
+	return got, responderDecide{next}, nil
 }
 
-// ResponderDecide is the responder in state Decide: it sends Accept or Refuse.
+// responderDecide is the responder in state Decide: it sends Accept or Refuse.
 //
 //p2p:linear
-type ResponderDecide struct {
+type responderDecide struct {
 	turn p2p.Turn
 }
 
 // Accept sends a Accept, and nothing can follow.
-func (s ResponderDecide) Accept(m *MsgAccept) error {
+func (s responderDecide) Accept(m *MsgAccept) error {
 	_, err := s.turn.Send(m)
 	return err
 }
 
 // Refuse sends a Refuse, and nothing can follow.
-func (s ResponderDecide) Refuse(m *MsgRefuse) error {
+func (s responderDecide) Refuse(m *MsgRefuse) error {
 	_, err := s.turn.Send(m)
 	return err
 }

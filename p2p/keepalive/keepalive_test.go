@@ -33,7 +33,7 @@ func TestGolden(t *testing.T) {
 }
 
 func TestGenerated(t *testing.T) {
-	files, err := gen.Files(Protocol(), gen.Config{Package: "keepalive"})
+	files, err := gen.Files(Protocol(), gen.Config{Package: "keepalive", Unexported: true})
 	require.NoError(t, errors.Join(err, gen.Check(".", files)))
 }
 

@@ -13,114 +13,114 @@ import (
 // sharedTable is that of all sessions. It is never written.
 var sharedTable = Protocol()
 
-// NewInitiator starts keepalive/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newInitiator starts keepalive/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
+func newInitiator(ctx context.Context, c p2p.Conn) (initiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn()}, s
+	return initiatorIdle{s.Turn()}, s
 }
 
-// InitiatorIdle is the initiator in state Idle: it sends Ping or Done.
+// initiatorIdle is the initiator in state Idle: it sends Ping or Done.
 //
 //p2p:linear
-type InitiatorIdle struct {
+type initiatorIdle struct {
 	turn p2p.Turn
 }
 
 // Ping sends a Ping and goes to Pinged.
-func (s InitiatorIdle) Ping(m *MsgPing) (InitiatorPinged, error) {
+func (s initiatorIdle) Ping(m *MsgPing) (initiatorPinged, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorPinged{next}, err
+	return initiatorPinged{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
-func (s InitiatorIdle) Done() error {
+func (s initiatorIdle) Done() error {
 	_, err := s.turn.Send(new(MsgDone))
 	return err
 }
 
-// InitiatorPinged is the initiator in state Pinged: it receives Pong.
+// initiatorPinged is the initiator in state Pinged: it receives Pong.
 //
 //p2p:linear
-type InitiatorPinged struct {
+type initiatorPinged struct {
 	turn p2p.Turn
 }
 
 // Recv waits up to 1m0s for a Pong, which leads to Idle. The message is the caller's to keep.
-func (s InitiatorPinged) Recv() (*MsgPong, InitiatorIdle, error) {
+func (s initiatorPinged) Recv() (*MsgPong, initiatorIdle, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
-		return nil, InitiatorIdle{}, err
+		return nil, initiatorIdle{}, err
 	}
 	got, ok := m.(*MsgPong)
 	if !ok {
-		return nil, InitiatorIdle{}, s.turn.Misfit(m)
+		return nil, initiatorIdle{}, s.turn.Misfit(m)
 	}
-	return got, InitiatorIdle{next}, nil
+	return got, initiatorIdle{next}, nil
 }
 
-// NewResponder starts keepalive/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newResponder starts keepalive/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
+func newResponder(ctx context.Context, c p2p.Conn) (responderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn()}, s
+	return responderIdle{s.Turn()}, s
 }
 
-// ResponderIdle is the responder in state Idle: it receives Ping or Done.
+// responderIdle is the responder in state Idle: it receives Ping or Done.
 //
 //p2p:linear
-type ResponderIdle struct {
+type responderIdle struct {
 	turn p2p.Turn
 }
 
-// ResponderIdleMsg is what can come in Idle: one of
-//   - *ResponderIdlePing
-//   - *ResponderIdleDone
+// responderIdleMsg is what can come in Idle: one of
+//   - *responderIdlePing
+//   - *responderIdleDone
 //
 //p2p:answers
 //sumtype:decl
-type ResponderIdleMsg interface{ isResponderIdle() }
+type responderIdleMsg interface{ isresponderIdle() }
 
-// ResponderIdlePing is a Ping that came in Idle.
-type ResponderIdlePing struct {
+// responderIdlePing is a Ping that came in Idle.
+type responderIdlePing struct {
 	*MsgPing
-	Next ResponderPinged
+	Next responderPinged
 }
 
-func (*ResponderIdlePing) isResponderIdle() {}
+func (*responderIdlePing) isresponderIdle() {}
 
-// ResponderIdleDone is a Done that came in Idle, and nothing can follow.
-type ResponderIdleDone struct {
+// responderIdleDone is a Done that came in Idle, and nothing can follow.
+type responderIdleDone struct {
 }
 
-func (*ResponderIdleDone) isResponderIdle() {}
+func (*responderIdleDone) isresponderIdle() {}
 
 // Recv waits up to 5m0s for one of its messages. The answer and the message in it are the caller's to keep.
-func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
+func (s responderIdle) Recv() (responderIdleMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgPing:
-		return &ResponderIdlePing{m, ResponderPinged{next}}, nil
+		return &responderIdlePing{m, responderPinged{next}}, nil
 	case *MsgDone:
-		return &ResponderIdleDone{}, nil
+		return &responderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// ResponderPinged is the responder in state Pinged: it sends Pong.
+// responderPinged is the responder in state Pinged: it sends Pong.
 //
 //p2p:linear
-type ResponderPinged struct {
+type responderPinged struct {
 	turn p2p.Turn
 }
 
 // Pong sends a Pong and goes to Idle.
-func (s ResponderPinged) Pong(m *MsgPong) (ResponderIdle, error) {
+func (s responderPinged) Pong(m *MsgPong) (responderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -11,7 +11,7 @@ import (
 
 // Serve runs the responder's side: it sends what is published, until the peer says Done (nil) or the session ends otherwise.
 func Serve(ctx context.Context, c p2p.Conn, from *topic.Subscription[[]byte]) error {
-	idle, s := NewResponder(ctx, c)
+	idle, s := newResponder(ctx, c)
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
 	for {
 		m, err := idle.Recv()
@@ -19,9 +19,9 @@ func Serve(ctx context.Context, c p2p.Conn, from *topic.Subscription[[]byte]) er
 			return err
 		}
 		switch m := m.(type) {
-		case *ResponderIdleDone:
+		case *responderIdleDone:
 			return s.Close(closeLimit)
-		case *ResponderIdleGrant:
+		case *responderIdleGrant:
 			if idle, err = spend(ctx, s, m.Next, int(m.Credits), from); err != nil {
 				return err
 			}
@@ -36,7 +36,7 @@ type published struct {
 }
 
 // spend sends a message for each credit.
-func spend(ctx context.Context, s *p2p.Session, streaming ResponderStreaming, credits int, from *topic.Subscription[[]byte]) (idle ResponderIdle, err error) {
+func spend(ctx context.Context, s *p2p.Session, streaming responderStreaming, credits int, from *topic.Subscription[[]byte]) (idle responderIdle, err error) {
 	missed := 0
 	for credits > 0 {
 		next, err := p2p.Wait(ctx, s, func(tx *stm.Tx) published {
@@ -69,7 +69,7 @@ func Receive(ctx context.Context, c p2p.Conn, credits int, take func(tx *stm.Tx,
 	if credits < 1 || credits > CreditsMax {
 		return fmt.Errorf("lossy: %d credits, of 1 to %d", credits, CreditsMax)
 	}
-	idle, s := NewInitiator(ctx, c)
+	idle, s := newInitiator(ctx, c)
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
 	for {
 		streaming, err := idle.Grant(&MsgGrant{Credits: uint16(credits)})
@@ -77,14 +77,14 @@ func Receive(ctx context.Context, c p2p.Conn, credits int, take func(tx *stm.Tx,
 			if err != nil {
 				return err
 			}
-			var m InitiatorStreamingMsg
+			var m initiatorStreamingMsg
 			if m, err = streaming.Recv(); err != nil {
 				return err
 			}
 			switch m := m.(type) {
-			case *InitiatorStreamingSpent:
+			case *initiatorStreamingSpent:
 				idle, granted = m.Next, false
-			case *InitiatorStreamingMessage:
+			case *initiatorStreamingMessage:
 				streaming = m.Next
 				err = stm.Do(ctx, func(tx *stm.Tx) error {
 					return take(tx, topic.Item[[]byte]{Value: m.Body, Missed: int(m.Missed)})

@@ -35,7 +35,7 @@ func TestGolden(t *testing.T) {
 }
 
 func TestGenerated(t *testing.T) {
-	files, err := gen.Files(Protocol(), gen.Config{Package: "lossy"})
+	files, err := gen.Files(Protocol(), gen.Config{Package: "lossy", Unexported: true})
 	require.NoError(t, errors.Join(err, gen.Check(".", files)))
 }
 
@@ -133,7 +133,7 @@ func TestEnds(t *testing.T) {
 				return nil
 			})
 			s.Go("done", func(ctx context.Context) error {
-				idle, s := NewInitiator(ctx, p2p.Conn{Stream: c})
+				idle, s := newInitiator(ctx, p2p.Conn{Stream: c})
 				return errors.Join(idle.Done(), s.Close(time.Second))
 			})
 			if err := Serve(ctx, p2p.Conn{Stream: b}, sub); !errors.Is(err, prop.ErrClosed) {

@@ -13,145 +13,145 @@ import (
 // sharedTable is that of all sessions. It is never written.
 var sharedTable = Protocol()
 
-// NewInitiator starts lossy/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newInitiator starts lossy/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
+func newInitiator(ctx context.Context, c p2p.Conn) (initiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn()}, s
+	return initiatorIdle{s.Turn()}, s
 }
 
-// InitiatorIdle is the initiator in state Idle: it sends Grant or Done.
+// initiatorIdle is the initiator in state Idle: it sends Grant or Done.
 //
 //p2p:linear
-type InitiatorIdle struct {
+type initiatorIdle struct {
 	turn p2p.Turn
 }
 
 // Grant sends a Grant and goes to Streaming.
-func (s InitiatorIdle) Grant(m *MsgGrant) (InitiatorStreaming, error) {
+func (s initiatorIdle) Grant(m *MsgGrant) (initiatorStreaming, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorStreaming{next}, err
+	return initiatorStreaming{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
-func (s InitiatorIdle) Done() error {
+func (s initiatorIdle) Done() error {
 	_, err := s.turn.Send(new(MsgDone))
 	return err
 }
 
-// InitiatorStreaming is the initiator in state Streaming: it receives Message or Spent.
+// initiatorStreaming is the initiator in state Streaming: it receives Message or Spent.
 //
 //p2p:linear
-type InitiatorStreaming struct {
+type initiatorStreaming struct {
 	turn p2p.Turn
 }
 
-// InitiatorStreamingMsg is what can come in Streaming: one of
-//   - *InitiatorStreamingMessage
-//   - *InitiatorStreamingSpent
+// initiatorStreamingMsg is what can come in Streaming: one of
+//   - *initiatorStreamingMessage
+//   - *initiatorStreamingSpent
 //
 //p2p:answers
 //sumtype:decl
-type InitiatorStreamingMsg interface{ isInitiatorStreaming() }
+type initiatorStreamingMsg interface{ isinitiatorStreaming() }
 
-// InitiatorStreamingMessage is a Message that came in Streaming.
-type InitiatorStreamingMessage struct {
+// initiatorStreamingMessage is a Message that came in Streaming.
+type initiatorStreamingMessage struct {
 	*MsgMessage
-	Next InitiatorStreaming
+	Next initiatorStreaming
 }
 
-func (*InitiatorStreamingMessage) isInitiatorStreaming() {}
+func (*initiatorStreamingMessage) isinitiatorStreaming() {}
 
-// InitiatorStreamingSpent is a Spent that came in Streaming.
-type InitiatorStreamingSpent struct {
-	Next InitiatorIdle
+// initiatorStreamingSpent is a Spent that came in Streaming.
+type initiatorStreamingSpent struct {
+	Next initiatorIdle
 }
 
-func (*InitiatorStreamingSpent) isInitiatorStreaming() {}
+func (*initiatorStreamingSpent) isinitiatorStreaming() {}
 
 // Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
-func (s InitiatorStreaming) Recv() (InitiatorStreamingMsg, error) {
+func (s initiatorStreaming) Recv() (initiatorStreamingMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgMessage:
-		return &InitiatorStreamingMessage{m, InitiatorStreaming{next}}, nil
+		return &initiatorStreamingMessage{m, initiatorStreaming{next}}, nil
 	case *MsgSpent:
-		return &InitiatorStreamingSpent{InitiatorIdle{next}}, nil
+		return &initiatorStreamingSpent{initiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// NewResponder starts lossy/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newResponder starts lossy/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
+func newResponder(ctx context.Context, c p2p.Conn) (responderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn()}, s
+	return responderIdle{s.Turn()}, s
 }
 
-// ResponderIdle is the responder in state Idle: it receives Grant or Done.
+// responderIdle is the responder in state Idle: it receives Grant or Done.
 //
 //p2p:linear
-type ResponderIdle struct {
+type responderIdle struct {
 	turn p2p.Turn
 }
 
-// ResponderIdleMsg is what can come in Idle: one of
-//   - *ResponderIdleGrant
-//   - *ResponderIdleDone
+// responderIdleMsg is what can come in Idle: one of
+//   - *responderIdleGrant
+//   - *responderIdleDone
 //
 //p2p:answers
 //sumtype:decl
-type ResponderIdleMsg interface{ isResponderIdle() }
+type responderIdleMsg interface{ isresponderIdle() }
 
-// ResponderIdleGrant is a Grant that came in Idle.
-type ResponderIdleGrant struct {
+// responderIdleGrant is a Grant that came in Idle.
+type responderIdleGrant struct {
 	*MsgGrant
-	Next ResponderStreaming
+	Next responderStreaming
 }
 
-func (*ResponderIdleGrant) isResponderIdle() {}
+func (*responderIdleGrant) isresponderIdle() {}
 
-// ResponderIdleDone is a Done that came in Idle, and nothing can follow.
-type ResponderIdleDone struct {
+// responderIdleDone is a Done that came in Idle, and nothing can follow.
+type responderIdleDone struct {
 }
 
-func (*ResponderIdleDone) isResponderIdle() {}
+func (*responderIdleDone) isresponderIdle() {}
 
 // Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
-func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
+func (s responderIdle) Recv() (responderIdleMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgGrant:
-		return &ResponderIdleGrant{m, ResponderStreaming{next}}, nil
+		return &responderIdleGrant{m, responderStreaming{next}}, nil
 	case *MsgDone:
-		return &ResponderIdleDone{}, nil
+		return &responderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// ResponderStreaming is the responder in state Streaming: it sends Message or Spent.
+// responderStreaming is the responder in state Streaming: it sends Message or Spent.
 //
 //p2p:linear
-type ResponderStreaming struct {
+type responderStreaming struct {
 	turn p2p.Turn
 }
 
 // Message sends a Message and goes to Streaming.
-func (s ResponderStreaming) Message(m *MsgMessage) (ResponderStreaming, error) {
+func (s responderStreaming) Message(m *MsgMessage) (responderStreaming, error) {
 	next, err := s.turn.Send(m)
-	return ResponderStreaming{next}, err
+	return responderStreaming{next}, err
 }
 
 // Spent sends a Spent and goes to Idle.
-func (s ResponderStreaming) Spent() (ResponderIdle, error) {
+func (s responderStreaming) Spent() (responderIdle, error) {
 	next, err := s.turn.Send(new(MsgSpent))
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -30,17 +30,16 @@ func pings(serve middleware.Handler, times int) error {
 		mine, theirs := simnet.NewLink(ctx, simnet.Config{Latency: 10 * time.Millisecond}).Pipe()
 		return registry.Run(ctx, func(ctx context.Context, sc *registry.Scope) error {
 			sc.Go("bob", func(ctx context.Context) error { return serve(ctx, p2p.Conn{Peer: "alice", Stream: theirs}) })
-			idle, s := keepalive.NewInitiator(ctx, p2p.Conn{Peer: "bob", Stream: mine})
+			s := p2p.NewSession(ctx, keepalive.Protocol(), table.Initiator, p2p.Conn{Peer: "bob", Stream: mine})
 			for i := range times {
-				pinged, err := idle.Ping(&keepalive.MsgPing{Cookie: uint16(i)})
-				if err != nil {
+				if err := s.Send(&keepalive.MsgPing{Cookie: uint16(i)}); err != nil {
 					return err
 				}
-				if _, idle, err = pinged.Recv(); err != nil {
+				if _, err := s.Recv(); err != nil {
 					return err
 				}
 			}
-			return errors.Join(idle.Done(), s.Close(time.Second))
+			return errors.Join(s.Send(new(keepalive.MsgDone)), s.Close(time.Second))
 		})
 	}).Err
 }

@@ -23,7 +23,7 @@ const OwnAddrsMax = 4
 // Exchange is [Ask] for a node with several addresses, the best first. It sends the first OwnAddrsMax
 // that fit the wire format, one per request, and returns the answer to the first request.
 func Exchange(ctx context.Context, c p2p.Conn, mine []string, most int) (addrs []string, err error) {
-	idle, s := NewInitiator(ctx, c)
+	idle, s := newInitiator(ctx, c)
 	defer func() {
 		if e := s.Close(closeLimit); err == nil {
 			err = e
@@ -51,16 +51,16 @@ func Exchange(ctx context.Context, c p2p.Conn, mine []string, most int) (addrs [
 // Answer runs the responder's side until the peer says Done (nil) or the session ends otherwise. share is told what the peer asks, and gives
 // addresses in any order; what is too many or has no form is left out.
 func Answer(ctx context.Context, c p2p.Conn, share func(ctx context.Context, ask *MsgAsk) []string) error {
-	idle, s := NewResponder(ctx, c)
+	idle, s := newResponder(ctx, c)
 	for {
 		m, err := idle.Recv()
 		if err != nil {
 			return err
 		}
 		switch m := m.(type) {
-		case *ResponderIdleDone:
+		case *responderIdleDone:
 			return s.Close(closeLimit)
-		case *ResponderIdleAsk:
+		case *responderIdleAsk:
 			if idle, err = m.Next.Peers(&MsgPeers{Addrs: told(share(ctx, m.MsgAsk), int(m.Most))}); err != nil {
 				return err
 			}

@@ -21,7 +21,7 @@ import (
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 func TestGenerated(t *testing.T) {
-	files, err := gen.Files(Protocol(), gen.Config{Package: "peersharing"})
+	files, err := gen.Files(Protocol(), gen.Config{Package: "peersharing", Unexported: true})
 	require.NoError(t, errors.Join(err, gen.Check(".", files)))
 }
 

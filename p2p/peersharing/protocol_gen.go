@@ -15,114 +15,114 @@ import (
 // sharedTable is that of all sessions. It is never written.
 var sharedTable = Protocol()
 
-// NewInitiator starts peersharing/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newInitiator starts peersharing/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
+func newInitiator(ctx context.Context, c p2p.Conn) (initiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn()}, s
+	return initiatorIdle{s.Turn()}, s
 }
 
-// InitiatorIdle is the initiator in state Idle: it sends Ask or Done.
+// initiatorIdle is the initiator in state Idle: it sends Ask or Done.
 //
 //p2p:linear
-type InitiatorIdle struct {
+type initiatorIdle struct {
 	turn p2p.Turn
 }
 
 // Ask sends a Ask and goes to Asked.
-func (s InitiatorIdle) Ask(m *MsgAsk) (InitiatorAsked, error) {
+func (s initiatorIdle) Ask(m *MsgAsk) (initiatorAsked, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorAsked{next}, err
+	return initiatorAsked{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
-func (s InitiatorIdle) Done() error {
+func (s initiatorIdle) Done() error {
 	_, err := s.turn.Send(new(MsgDone))
 	return err
 }
 
-// InitiatorAsked is the initiator in state Asked: it receives Peers.
+// initiatorAsked is the initiator in state Asked: it receives Peers.
 //
 //p2p:linear
-type InitiatorAsked struct {
+type initiatorAsked struct {
 	turn p2p.Turn
 }
 
 // Recv waits up to 10s for a Peers, which leads to Idle. The message is the caller's to keep.
-func (s InitiatorAsked) Recv() (*MsgPeers, InitiatorIdle, error) {
+func (s initiatorAsked) Recv() (*MsgPeers, initiatorIdle, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
-		return nil, InitiatorIdle{}, err
+		return nil, initiatorIdle{}, err
 	}
 	got, ok := m.(*MsgPeers)
 	if !ok {
-		return nil, InitiatorIdle{}, s.turn.Misfit(m)
+		return nil, initiatorIdle{}, s.turn.Misfit(m)
 	}
-	return got, InitiatorIdle{next}, nil
+	return got, initiatorIdle{next}, nil
 }
 
-// NewResponder starts peersharing/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newResponder starts peersharing/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
+func newResponder(ctx context.Context, c p2p.Conn) (responderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn()}, s
+	return responderIdle{s.Turn()}, s
 }
 
-// ResponderIdle is the responder in state Idle: it receives Ask or Done.
+// responderIdle is the responder in state Idle: it receives Ask or Done.
 //
 //p2p:linear
-type ResponderIdle struct {
+type responderIdle struct {
 	turn p2p.Turn
 }
 
-// ResponderIdleMsg is what can come in Idle: one of
-//   - *ResponderIdleAsk
-//   - *ResponderIdleDone
+// responderIdleMsg is what can come in Idle: one of
+//   - *responderIdleAsk
+//   - *responderIdleDone
 //
 //p2p:answers
 //sumtype:decl
-type ResponderIdleMsg interface{ isResponderIdle() }
+type responderIdleMsg interface{ isresponderIdle() }
 
-// ResponderIdleAsk is a Ask that came in Idle.
-type ResponderIdleAsk struct {
+// responderIdleAsk is a Ask that came in Idle.
+type responderIdleAsk struct {
 	*MsgAsk
-	Next ResponderAsked
+	Next responderAsked
 }
 
-func (*ResponderIdleAsk) isResponderIdle() {}
+func (*responderIdleAsk) isresponderIdle() {}
 
-// ResponderIdleDone is a Done that came in Idle, and nothing can follow.
-type ResponderIdleDone struct {
+// responderIdleDone is a Done that came in Idle, and nothing can follow.
+type responderIdleDone struct {
 }
 
-func (*ResponderIdleDone) isResponderIdle() {}
+func (*responderIdleDone) isresponderIdle() {}
 
 // Recv waits up to 10s for one of its messages. The answer and the message in it are the caller's to keep.
-func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
+func (s responderIdle) Recv() (responderIdleMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgAsk:
-		return &ResponderIdleAsk{m, ResponderAsked{next}}, nil
+		return &responderIdleAsk{m, responderAsked{next}}, nil
 	case *MsgDone:
-		return &ResponderIdleDone{}, nil
+		return &responderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// ResponderAsked is the responder in state Asked: it sends Peers.
+// responderAsked is the responder in state Asked: it sends Peers.
 //
 //p2p:linear
-type ResponderAsked struct {
+type responderAsked struct {
 	turn p2p.Turn
 }
 
 // Peers sends a Peers and goes to Idle.
-func (s ResponderAsked) Peers(m *MsgPeers) (ResponderIdle, error) {
+func (s responderAsked) Peers(m *MsgPeers) (responderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -8,7 +8,8 @@
 //
 // # Flags
 //
-//	-table F  the function that gives the table, if it is not Protocol
+//	-table F     the function that gives the table, if it is not Protocol
+//	-unexported  make the state types and their constructors private, as gen.Config.Unexported does
 //
 // Arguments are the files to read. The default is the file with the go:generate line.
 //
@@ -23,6 +24,6 @@
 //
 // A package tests that what it has is what its table gives:
 //
-//	files, err := gen.Files(Protocol(), gen.Config{Package: "keepalive"})
+//	files, err := gen.Files(Protocol(), gen.Config{Package: "tail"})
 //	require.NoError(t, errors.Join(err, gen.Check(".", files)))
 package main

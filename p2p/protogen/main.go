@@ -28,6 +28,7 @@ func run(args []string, gofile, out string, stderr io.Writer) error {
 	flags := flag.NewFlagSet("protogen", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	fn := flags.String("table", "Protocol", "the function that gives the table")
+	unexported := flags.Bool("unexported", false, "make the state types and their constructors private")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -47,13 +48,14 @@ func run(args []string, gofile, out string, stderr io.Writer) error {
 	}
 	defer os.RemoveAll(temp)
 	found := &messages{structs: map[string]*ast.StructType{}, methods: map[string]bool{}}
-	return program{table: *fn, temp: temp, out: out, stderr: stderr, replace: map[string]string{}, messages: found}.run(files)
+	return program{table: *fn, unexported: *unexported, temp: temp, out: out, stderr: stderr, replace: map[string]string{}, messages: found}.run(files)
 }
 
 // program is the table's files as package main, with a main that generates. It lies in a temporary folder; the go command is told to see it below
 // the package's own, so that imports mean the same.
 type program struct {
 	table, temp, out string
+	unexported       bool
 	stderr           io.Writer
 	replace          map[string]string
 	messages         *messages
@@ -81,7 +83,7 @@ func (p program) run(files []string) error {
 	if err != nil {
 		return err
 	}
-	if err := p.put("protogen_main.go", fmt.Appendf(nil, mainText, p.table, name, out)); err != nil {
+	if err := p.put("protogen_main.go", fmt.Appendf(nil, mainText, p.table, name, out, p.unexported)); err != nil {
 		return err
 	}
 	overlay, err := json.Marshal(map[string]any{"Replace": p.replace})
@@ -144,7 +146,7 @@ import (
 )
 
 func main() {
-	files, err := protogengen.Files(protogenTag(%[1]s()), protogengen.Config{Package: %[2]q, Table: %[1]q})
+	files, err := protogengen.Files(protogenTag(%[1]s()), protogengen.Config{Package: %[2]q, Table: %[1]q, Unexported: %[4]t})
 	if err == nil {
 		err = protogengen.Write(%[3]q, files)
 	}

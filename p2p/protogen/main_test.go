@@ -20,7 +20,7 @@ func TestRun(t *testing.T) {
 		dir, gofile string
 		args        []string
 	}{
-		{"../keepalive", "../keepalive/protocol.go", nil},
+		{"../keepalive", "../keepalive/protocol.go", []string{"-unexported"}},
 		{"../chainsync", "../chainsync/doc.go", []string{"../chainsync/protocol.go", "../chainsync/messages.go"}},
 		{"gen/testdata/shapes", "gen/testdata/shapes/shapes.go", []string{"-table", "Shapes"}},
 	} {

@@ -63,7 +63,7 @@ func Fetch(ctx context.Context, c p2p.Conn, cfg Config) error {
 	if err := cfg.complete(); err != nil {
 		return err
 	}
-	idle, s := NewInitiator(ctx, c)
+	idle, s := newInitiator(ctx, c)
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
 	busy, err := idle.GetSnapshot(&MsgGetSnapshot{Depth: uint32(cfg.Depth)})
 	if err != nil {
@@ -71,9 +71,9 @@ func Fetch(ctx context.Context, c p2p.Conn, cfg Config) error {
 	}
 	m, err := busy.Recv()
 	switch m := m.(type) {
-	case *InitiatorBusyNoSnapshot:
+	case *initiatorBusyNoSnapshot:
 		return errors.Join(ErrNone, m.Next.Done())
-	case *InitiatorBusySnapshot:
+	case *initiatorBusySnapshot:
 		f := &fetch{cfg: cfg, s: s, snap: chain.Snapshot{After: m.After}}
 		return f.run(ctx, m.Next)
 	}
@@ -87,7 +87,7 @@ type fetch struct {
 	snap chain.Snapshot
 }
 
-func (f *fetch) run(ctx context.Context, headers InitiatorHeaders) error {
+func (f *fetch) run(ctx context.Context, headers initiatorHeaders) error {
 	state, err := f.headers(ctx, headers)
 	if err != nil {
 		return err
@@ -108,7 +108,7 @@ func (f *fetch) run(ctx context.Context, headers InitiatorHeaders) error {
 }
 
 // headers takes them one by one; each must follow the one before and pass Check. That of the snapshot's block is the first to be checked.
-func (f *fetch) headers(ctx context.Context, at InitiatorHeaders) (state InitiatorState, err error) {
+func (f *fetch) headers(ctx context.Context, at initiatorHeaders) (state initiatorState, err error) {
 	frag := chain.NewFragment(f.snap.After.Header.Tip())
 	if err := f.cfg.Check(ctx, f.snap.After.Header); err != nil {
 		return state, f.refused(ctx, err)
@@ -120,7 +120,7 @@ func (f *fetch) headers(ctx context.Context, at InitiatorHeaders) (state Initiat
 		}
 		m, err := at.Recv()
 		switch m := m.(type) {
-		case *InitiatorHeadersState:
+		case *initiatorHeadersState:
 			f.snap.Bytes = m.Bytes
 			if frag.Len() != f.cfg.Depth || m.Bytes > f.cfg.BytesMax {
 				err := fmt.Errorf("statesync: %d headers of %d, a state of %d bytes, at most %d", frag.Len(), f.cfg.Depth, m.Bytes, f.cfg.BytesMax)
@@ -130,7 +130,7 @@ func (f *fetch) headers(ctx context.Context, at InitiatorHeaders) (state Initiat
 				return state, f.s.Invalid(err)
 			}
 			return m.Next, nil
-		case *InitiatorHeadersHeader:
+		case *initiatorHeadersHeader:
 			if frag.Len() == f.cfg.Depth {
 				return state, f.s.Invalid(fmt.Errorf("statesync: more than %d headers", f.cfg.Depth))
 			}
@@ -158,7 +158,7 @@ func (f *fetch) refused(ctx context.Context, err error) error {
 // reader is the state as it comes.
 type reader struct {
 	s     *p2p.Session
-	state InitiatorState
+	state initiatorState
 	left  uint64
 	part  []byte
 	now   func() time.Time
@@ -188,9 +188,9 @@ func (r *reader) next() error {
 	}
 	m, err := r.state.Recv()
 	switch m := m.(type) {
-	case *InitiatorStateEnd:
+	case *initiatorStateEnd:
 		return r.s.Invalid(fmt.Errorf("statesync: the state ends %d bytes early", r.left))
-	case *InitiatorStateChunk:
+	case *initiatorStateChunk:
 		if uint64(len(m.Part)) > r.left {
 			return r.s.Invalid(fmt.Errorf("statesync: the state is longer than was said"))
 		}
@@ -206,9 +206,9 @@ func (r *reader) end() error {
 	}
 	m, err := r.state.Recv()
 	switch m := m.(type) {
-	case *InitiatorStateChunk:
+	case *initiatorStateChunk:
 		return r.s.Invalid(fmt.Errorf("statesync: the state is longer than was said"))
-	case *InitiatorStateEnd:
+	case *initiatorStateEnd:
 		return m.Next.Done()
 	}
 	return err

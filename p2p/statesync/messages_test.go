@@ -15,7 +15,7 @@ import (
 )
 
 func TestGenerated(t *testing.T) {
-	files, err := gen.Files(Protocol(), gen.Config{Package: "statesync"})
+	files, err := gen.Files(Protocol(), gen.Config{Package: "statesync", Unexported: true})
 	require.NoError(t, errors.Join(err, gen.Check(".", files)))
 }
 
@@ -46,13 +46,13 @@ func FuzzMessages(f *testing.F) { p2ptest.FuzzMessages(f, Protocol(), samples().
 
 // The largest messages fit the limits of their states.
 func TestLargestFit(t *testing.T) {
-	p2ptest.Fits(t, Protocol(), &MsgGetSnapshot{Depth: DepthMax}, StateIdle)
+	p2ptest.Fits(t, Protocol(), &MsgGetSnapshot{Depth: DepthMax}, stateIdle)
 	p2ptest.Fits(t, Protocol(), &MsgChunk{Part: make([]byte, ChunkBytesMax)}, StateState)
 	body := make([]byte, chain.BodyBytesMax)
 	room := chain.HeaderBytesMax - len(chain.NewHeader(fields(body), nil).Bytes()) - 2
 	h := chain.NewHeader(fields(body), make([]byte, room))
-	p2ptest.Fits(t, Protocol(), &MsgHeader{Header: h}, StateHeaders)
-	p2ptest.Fits(t, Protocol(), &MsgSnapshot{After: chain.Block{Header: h, Body: body}}, StateBusy)
+	p2ptest.Fits(t, Protocol(), &MsgHeader{Header: h}, stateHeaders)
+	p2ptest.Fits(t, Protocol(), &MsgSnapshot{After: chain.Block{Header: h, Body: body}}, stateBusy)
 }
 
 func fields(body []byte) chain.Fields {

@@ -13,274 +13,274 @@ import (
 // sharedTable is that of all sessions. It is never written.
 var sharedTable = Protocol()
 
-// NewInitiator starts statesync/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newInitiator starts statesync/1 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
+func newInitiator(ctx context.Context, c p2p.Conn) (initiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn()}, s
+	return initiatorIdle{s.Turn()}, s
 }
 
-// InitiatorIdle is the initiator in state Idle: it sends GetSnapshot or Done.
+// initiatorIdle is the initiator in state Idle: it sends GetSnapshot or Done.
 //
 //p2p:linear
-type InitiatorIdle struct {
+type initiatorIdle struct {
 	turn p2p.Turn
 }
 
 // GetSnapshot sends a GetSnapshot and goes to Busy.
-func (s InitiatorIdle) GetSnapshot(m *MsgGetSnapshot) (InitiatorBusy, error) {
+func (s initiatorIdle) GetSnapshot(m *MsgGetSnapshot) (initiatorBusy, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorBusy{next}, err
+	return initiatorBusy{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
-func (s InitiatorIdle) Done() error {
+func (s initiatorIdle) Done() error {
 	_, err := s.turn.Send(new(MsgDone))
 	return err
 }
 
-// InitiatorBusy is the initiator in state Busy: it receives NoSnapshot or Snapshot.
+// initiatorBusy is the initiator in state Busy: it receives NoSnapshot or Snapshot.
 //
 //p2p:linear
-type InitiatorBusy struct {
+type initiatorBusy struct {
 	turn p2p.Turn
 }
 
-// InitiatorBusyMsg is what can come in Busy: one of
-//   - *InitiatorBusyNoSnapshot
-//   - *InitiatorBusySnapshot
+// initiatorBusyMsg is what can come in Busy: one of
+//   - *initiatorBusyNoSnapshot
+//   - *initiatorBusySnapshot
 //
 //p2p:answers
 //sumtype:decl
-type InitiatorBusyMsg interface{ isInitiatorBusy() }
+type initiatorBusyMsg interface{ isinitiatorBusy() }
 
-// InitiatorBusyNoSnapshot is a NoSnapshot that came in Busy.
-type InitiatorBusyNoSnapshot struct {
-	Next InitiatorIdle
+// initiatorBusyNoSnapshot is a NoSnapshot that came in Busy.
+type initiatorBusyNoSnapshot struct {
+	Next initiatorIdle
 }
 
-func (*InitiatorBusyNoSnapshot) isInitiatorBusy() {}
+func (*initiatorBusyNoSnapshot) isinitiatorBusy() {}
 
-// InitiatorBusySnapshot is a Snapshot that came in Busy.
-type InitiatorBusySnapshot struct {
+// initiatorBusySnapshot is a Snapshot that came in Busy.
+type initiatorBusySnapshot struct {
 	*MsgSnapshot
-	Next InitiatorHeaders
+	Next initiatorHeaders
 }
 
-func (*InitiatorBusySnapshot) isInitiatorBusy() {}
+func (*initiatorBusySnapshot) isinitiatorBusy() {}
 
 // Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
-func (s InitiatorBusy) Recv() (InitiatorBusyMsg, error) {
+func (s initiatorBusy) Recv() (initiatorBusyMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgNoSnapshot:
-		return &InitiatorBusyNoSnapshot{InitiatorIdle{next}}, nil
+		return &initiatorBusyNoSnapshot{initiatorIdle{next}}, nil
 	case *MsgSnapshot:
-		return &InitiatorBusySnapshot{m, InitiatorHeaders{next}}, nil
+		return &initiatorBusySnapshot{m, initiatorHeaders{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// InitiatorHeaders is the initiator in state Headers: it receives Header or State.
+// initiatorHeaders is the initiator in state Headers: it receives Header or State.
 //
 //p2p:linear
-type InitiatorHeaders struct {
+type initiatorHeaders struct {
 	turn p2p.Turn
 }
 
-// InitiatorHeadersMsg is what can come in Headers: one of
-//   - *InitiatorHeadersHeader
-//   - *InitiatorHeadersState
+// initiatorHeadersMsg is what can come in Headers: one of
+//   - *initiatorHeadersHeader
+//   - *initiatorHeadersState
 //
 //p2p:answers
 //sumtype:decl
-type InitiatorHeadersMsg interface{ isInitiatorHeaders() }
+type initiatorHeadersMsg interface{ isinitiatorHeaders() }
 
-// InitiatorHeadersHeader is a Header that came in Headers.
-type InitiatorHeadersHeader struct {
+// initiatorHeadersHeader is a Header that came in Headers.
+type initiatorHeadersHeader struct {
 	*MsgHeader
-	Next InitiatorHeaders
+	Next initiatorHeaders
 }
 
-func (*InitiatorHeadersHeader) isInitiatorHeaders() {}
+func (*initiatorHeadersHeader) isinitiatorHeaders() {}
 
-// InitiatorHeadersState is a State that came in Headers.
-type InitiatorHeadersState struct {
+// initiatorHeadersState is a State that came in Headers.
+type initiatorHeadersState struct {
 	*MsgState
-	Next InitiatorState
+	Next initiatorState
 }
 
-func (*InitiatorHeadersState) isInitiatorHeaders() {}
+func (*initiatorHeadersState) isinitiatorHeaders() {}
 
 // Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
-func (s InitiatorHeaders) Recv() (InitiatorHeadersMsg, error) {
+func (s initiatorHeaders) Recv() (initiatorHeadersMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgHeader:
-		return &InitiatorHeadersHeader{m, InitiatorHeaders{next}}, nil
+		return &initiatorHeadersHeader{m, initiatorHeaders{next}}, nil
 	case *MsgState:
-		return &InitiatorHeadersState{m, InitiatorState{next}}, nil
+		return &initiatorHeadersState{m, initiatorState{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// InitiatorState is the initiator in state State: it receives Chunk or End.
+// initiatorState is the initiator in state State: it receives Chunk or End.
 //
 //p2p:linear
-type InitiatorState struct {
+type initiatorState struct {
 	turn p2p.Turn
 }
 
-// InitiatorStateMsg is what can come in State: one of
-//   - *InitiatorStateChunk
-//   - *InitiatorStateEnd
+// initiatorStateMsg is what can come in State: one of
+//   - *initiatorStateChunk
+//   - *initiatorStateEnd
 //
 //p2p:answers
 //sumtype:decl
-type InitiatorStateMsg interface{ isInitiatorState() }
+type initiatorStateMsg interface{ isinitiatorState() }
 
-// InitiatorStateChunk is a Chunk that came in State.
-type InitiatorStateChunk struct {
+// initiatorStateChunk is a Chunk that came in State.
+type initiatorStateChunk struct {
 	*MsgChunk
-	Next InitiatorState
+	Next initiatorState
 }
 
-func (*InitiatorStateChunk) isInitiatorState() {}
+func (*initiatorStateChunk) isinitiatorState() {}
 
-// InitiatorStateEnd is a End that came in State.
-type InitiatorStateEnd struct {
-	Next InitiatorIdle
+// initiatorStateEnd is a End that came in State.
+type initiatorStateEnd struct {
+	Next initiatorIdle
 }
 
-func (*InitiatorStateEnd) isInitiatorState() {}
+func (*initiatorStateEnd) isinitiatorState() {}
 
 // Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
-func (s InitiatorState) Recv() (InitiatorStateMsg, error) {
+func (s initiatorState) Recv() (initiatorStateMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgChunk:
-		return &InitiatorStateChunk{m, InitiatorState{next}}, nil
+		return &initiatorStateChunk{m, initiatorState{next}}, nil
 	case *MsgEnd:
-		return &InitiatorStateEnd{InitiatorIdle{next}}, nil
+		return &initiatorStateEnd{initiatorIdle{next}}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// NewResponder starts statesync/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newResponder starts statesync/1 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
+func newResponder(ctx context.Context, c p2p.Conn) (responderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn()}, s
+	return responderIdle{s.Turn()}, s
 }
 
-// ResponderIdle is the responder in state Idle: it receives GetSnapshot or Done.
+// responderIdle is the responder in state Idle: it receives GetSnapshot or Done.
 //
 //p2p:linear
-type ResponderIdle struct {
+type responderIdle struct {
 	turn p2p.Turn
 }
 
-// ResponderIdleMsg is what can come in Idle: one of
-//   - *ResponderIdleGetSnapshot
-//   - *ResponderIdleDone
+// responderIdleMsg is what can come in Idle: one of
+//   - *responderIdleGetSnapshot
+//   - *responderIdleDone
 //
 //p2p:answers
 //sumtype:decl
-type ResponderIdleMsg interface{ isResponderIdle() }
+type responderIdleMsg interface{ isresponderIdle() }
 
-// ResponderIdleGetSnapshot is a GetSnapshot that came in Idle.
-type ResponderIdleGetSnapshot struct {
+// responderIdleGetSnapshot is a GetSnapshot that came in Idle.
+type responderIdleGetSnapshot struct {
 	*MsgGetSnapshot
-	Next ResponderBusy
+	Next responderBusy
 }
 
-func (*ResponderIdleGetSnapshot) isResponderIdle() {}
+func (*responderIdleGetSnapshot) isresponderIdle() {}
 
-// ResponderIdleDone is a Done that came in Idle, and nothing can follow.
-type ResponderIdleDone struct {
+// responderIdleDone is a Done that came in Idle, and nothing can follow.
+type responderIdleDone struct {
 }
 
-func (*ResponderIdleDone) isResponderIdle() {}
+func (*responderIdleDone) isresponderIdle() {}
 
 // Recv waits up to 1m0s for one of its messages. The answer and the message in it are the caller's to keep.
-func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
+func (s responderIdle) Recv() (responderIdleMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgGetSnapshot:
-		return &ResponderIdleGetSnapshot{m, ResponderBusy{next}}, nil
+		return &responderIdleGetSnapshot{m, responderBusy{next}}, nil
 	case *MsgDone:
-		return &ResponderIdleDone{}, nil
+		return &responderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// ResponderBusy is the responder in state Busy: it sends NoSnapshot or Snapshot.
+// responderBusy is the responder in state Busy: it sends NoSnapshot or Snapshot.
 //
 //p2p:linear
-type ResponderBusy struct {
+type responderBusy struct {
 	turn p2p.Turn
 }
 
 // NoSnapshot sends a NoSnapshot and goes to Idle.
-func (s ResponderBusy) NoSnapshot() (ResponderIdle, error) {
+func (s responderBusy) NoSnapshot() (responderIdle, error) {
 	next, err := s.turn.Send(new(MsgNoSnapshot))
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
 // Snapshot sends a Snapshot and goes to Headers.
-func (s ResponderBusy) Snapshot(m *MsgSnapshot) (ResponderHeaders, error) {
+func (s responderBusy) Snapshot(m *MsgSnapshot) (responderHeaders, error) {
 	next, err := s.turn.Send(m)
-	return ResponderHeaders{next}, err
+	return responderHeaders{next}, err
 }
 
-// ResponderHeaders is the responder in state Headers: it sends Header or State.
+// responderHeaders is the responder in state Headers: it sends Header or State.
 //
 //p2p:linear
-type ResponderHeaders struct {
+type responderHeaders struct {
 	turn p2p.Turn
 }
 
 // Header sends a Header and goes to Headers.
-func (s ResponderHeaders) Header(m *MsgHeader) (ResponderHeaders, error) {
+func (s responderHeaders) Header(m *MsgHeader) (responderHeaders, error) {
 	next, err := s.turn.Send(m)
-	return ResponderHeaders{next}, err
+	return responderHeaders{next}, err
 }
 
 // State sends a State and goes to State.
-func (s ResponderHeaders) State(m *MsgState) (ResponderState, error) {
+func (s responderHeaders) State(m *MsgState) (responderState, error) {
 	next, err := s.turn.Send(m)
-	return ResponderState{next}, err
+	return responderState{next}, err
 }
 
-// ResponderState is the responder in state State: it sends Chunk or End.
+// responderState is the responder in state State: it sends Chunk or End.
 //
 //p2p:linear
-type ResponderState struct {
+type responderState struct {
 	turn p2p.Turn
 }
 
 // Chunk sends a Chunk and goes to State.
-func (s ResponderState) Chunk(m *MsgChunk) (ResponderState, error) {
+func (s responderState) Chunk(m *MsgChunk) (responderState, error) {
 	next, err := s.turn.Send(m)
-	return ResponderState{next}, err
+	return responderState{next}, err
 }
 
 // End sends a End and goes to Idle.
-func (s ResponderState) End() (ResponderIdle, error) {
+func (s responderState) End() (responderIdle, error) {
 	next, err := s.turn.Send(new(MsgEnd))
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

@@ -20,7 +20,7 @@ type Source interface {
 
 // Serve runs the responder's side until the client says Done (nil) or the session ends otherwise.
 func Serve(ctx context.Context, c p2p.Conn, src Source) error {
-	idle, s := NewResponder(ctx, c)
+	idle, s := newResponder(ctx, c)
 	defer func() { _ = s.Close(closeLimit) }() // if it has not ended by an error of its own, what was sent still arrives
 	for {
 		m, err := idle.Recv()
@@ -28,9 +28,9 @@ func Serve(ctx context.Context, c p2p.Conn, src Source) error {
 			return err
 		}
 		switch m := m.(type) {
-		case *ResponderIdleDone:
+		case *responderIdleDone:
 			return s.Close(closeLimit)
-		case *ResponderIdleGetSnapshot:
+		case *responderIdleGetSnapshot:
 			if idle, err = serveSnapshot(ctx, m.Next, src, int(m.Depth)); err != nil {
 				return err
 			}
@@ -38,7 +38,7 @@ func Serve(ctx context.Context, c p2p.Conn, src Source) error {
 	}
 }
 
-func serveSnapshot(ctx context.Context, busy ResponderBusy, src Source, depth int) (idle ResponderIdle, err error) {
+func serveSnapshot(ctx context.Context, busy responderBusy, src Source, depth int) (idle responderIdle, err error) {
 	snap, err := src.OpenSnapshot(ctx, depth)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -67,7 +67,7 @@ func serveSnapshot(ctx context.Context, busy ResponderBusy, src Source, depth in
 }
 
 // serveState sends as fast as the client reads. A state that cannot be read to its end ends the session: the client asks again, or elsewhere.
-func serveState(ctx context.Context, state ResponderState, snap chain.Snapshot) (idle ResponderIdle, err error) {
+func serveState(ctx context.Context, state responderState, snap chain.Snapshot) (idle responderIdle, err error) {
 	part := make([]byte, min(snap.Bytes, ChunkBytesMax))
 	due := env.Now(ctx).Add(2 * transferLimit(snap.Bytes)) // an open snapshot may hold up pruning
 	for left := snap.Bytes; left > 0; left -= uint64(len(part)) {

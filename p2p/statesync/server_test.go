@@ -61,7 +61,7 @@ func serveFor(t *testing.T, src Source, limit time.Duration, requests int) (hear
 			s := p2p.NewSession(ctx, patient, table.Initiator, p2p.Conn{Stream: a})
 			for range requests {
 				require.NoError(t, s.Send(&MsgGetSnapshot{Depth: 1}))
-				for s.State() != StateIdle {
+				for s.State() != stateIdle {
 					if _, err := s.Recv(); err != nil {
 						_ = s.Close(time.Second) // the server's error is the result
 						return nil

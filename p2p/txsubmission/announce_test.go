@@ -129,12 +129,12 @@ func TestServerRestsAfterItHasHeldAllBack(t *testing.T) {
 		{entry{}, time.Hour, ms, 2},
 	} {
 		muted := func(ctx context.Context, conn p2p.Conn, src Source) error {
-			idle, session := NewResponder(ctx, conn)
+			idle, session := newResponder(ctx, conn)
 			s := &server{s: session, src: src, repeat: repeater{interval: repeatMin, turn: env.Now(ctx).Add(c.turn)}}
 			s.routes = routes{src: src.(listing), byPeer: map[string]*route{"a": {muted: true}}, lastTurn: env.Now(ctx)}
 			m, err := idle.Recv()
 			require.NoError(t, err)
-			idle, err = s.awaited(ctx, m.(*ResponderIdleAwaitIDs))
+			idle, err = s.awaited(ctx, m.(*responderIdleAwaitIDs))
 			require.NoError(t, err)
 			_, err = idle.Recv()
 			return errors.Join(err, session.Close(time.Second))

@@ -85,7 +85,7 @@ func TestLyingClient(t *testing.T) {
 				if len(heard) != len(script)-1 {
 					err = errors.Join(err, fmt.Errorf("%d answers to %d requests", len(heard), len(script)))
 				}
-				return errors.Join(err, violates(ended, p2p.Invalid, StateIdle))
+				return errors.Join(err, violates(ended, p2p.Invalid, stateIdle))
 			})
 			require.NoError(t, rep.Err)
 		})

@@ -28,16 +28,16 @@ func TestLyingServer(t *testing.T) {
 		state table.StateID
 		taken int // from the liar
 	}{
-		"no ids after a wait":         {[]table.Message{announce()}, StateIDsWait, 0},
-		"more ids than asked for":     {[]table.Message{announce(big...), bring(big[0]), announce(loose(100, 34, 100)...)}, StateIDsNow, 1},
-		"a transaction not asked for": {[]table.Message{announce(all...), bring(other)}, StateTxs, 0},
-		"one of them not asked for":   {[]table.Message{announce(all...), bring(all[0], other)}, StateTxs, 0},
-		"one twice":                   {[]table.Message{announce(all...), bring(all[0], all[0])}, StateTxs, 0},
-		"the wrong order":             {[]table.Message{announce(all...), bring(all[1], all[0])}, StateTxs, 0},
-		"a longer one than announced": {[]table.Message{short, bring(all[0])}, StateTxs, 0},
-		"a shorter one":               {[]table.Message{long, bring(all[0])}, StateTxs, 0},
-		"one too many":                {[]table.Message{announce(all...), bring(all[0], all[1], all[2], all[2])}, StateTxs, 0},
-		"a malformed one":             {[]table.Message{announce(all[0], bad), bring(all[0], bad)}, StateTxs, 1},
+		"no ids after a wait":         {[]table.Message{announce()}, stateIDsWait, 0},
+		"more ids than asked for":     {[]table.Message{announce(big...), bring(big[0]), announce(loose(100, 34, 100)...)}, stateIDsNow, 1},
+		"a transaction not asked for": {[]table.Message{announce(all...), bring(other)}, stateTxs, 0},
+		"one of them not asked for":   {[]table.Message{announce(all...), bring(all[0], other)}, stateTxs, 0},
+		"one twice":                   {[]table.Message{announce(all...), bring(all[0], all[0])}, stateTxs, 0},
+		"the wrong order":             {[]table.Message{announce(all...), bring(all[1], all[0])}, stateTxs, 0},
+		"a longer one than announced": {[]table.Message{short, bring(all[0])}, stateTxs, 0},
+		"a shorter one":               {[]table.Message{long, bring(all[0])}, stateTxs, 0},
+		"one too many":                {[]table.Message{announce(all...), bring(all[0], all[1], all[2], all[2])}, stateTxs, 0},
+		"a malformed one":             {[]table.Message{announce(all[0], bad), bring(all[0], bad)}, stateTxs, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(5) {
@@ -73,7 +73,7 @@ func TestStallingServer(t *testing.T) {
 			}
 			return errors.Join(err, env.Sleep(ctx, 2*txsLimit))
 		}, dictate(announce(all...)), serving(honest))
-		return errors.Join(err, violates(r.ended[0], p2p.Timeout, StateTxs), result{ended: r.ended[1:]}.honest())
+		return errors.Join(err, violates(r.ended[0], p2p.Timeout, stateTxs), result{ended: r.ended[1:]}.honest())
 	})
 	require.NoError(t, rep.Err)
 }

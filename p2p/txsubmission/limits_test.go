@@ -19,7 +19,7 @@ import (
 
 // PROTOCOL.md states every limit and rule of the table, so none of them changes unnoticed.
 func TestGenerated(t *testing.T) {
-	files, err := gen.Files(Protocol(), gen.Config{Package: "txsubmission"})
+	files, err := gen.Files(Protocol(), gen.Config{Package: "txsubmission", Unexported: true})
 	require.NoError(t, errors.Join(err, gen.Check(".", files)))
 }
 
@@ -42,8 +42,8 @@ func TestEachSideHasAFrameLimit(t *testing.T) {
 		run   responder
 		state table.StateID
 	}{
-		"Pull":  {c.Pull, StateIDsWait},
-		"Serve": {serving(src), StateIdle},
+		"Pull":  {c.Pull, stateIDsWait},
+		"Serve": {serving(src), stateIdle},
 	} {
 		for size, want := range map[uint32]p2p.ViolationKind{bytesMax: p2p.WrongTag, bytesMax + 1: p2p.Oversize} {
 			simulate(t, func(ctx context.Context) {

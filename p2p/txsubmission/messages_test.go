@@ -106,13 +106,13 @@ func TestLargestFit(t *testing.T) {
 	for i := range ids.IDs {
 		ids.IDs[i].Bytes = TxBytesMax
 	}
-	fits(ids, StateIDsNow)
-	fits(ids, StateIDsWait)
-	fits(&MsgRequestTxs{IDs: make([]chain.Hash, WindowMax)}, StateIdle)
-	fits(&MsgReplyTxs{Txs: [][]byte{make([]byte, TxBytesMax)}}, StateTxs)
+	fits(ids, stateIDsNow)
+	fits(ids, stateIDsWait)
+	fits(&MsgRequestTxs{IDs: make([]chain.Hash, WindowMax)}, stateIdle)
+	fits(&MsgReplyTxs{Txs: [][]byte{make([]byte, TxBytesMax)}}, stateTxs)
 	many := &MsgReplyTxs{}
 	for range WindowMax {
 		many.Txs = append(many.Txs, make([]byte, RequestBytesMax/WindowMax))
 	}
-	fits(many, StateTxs)
+	fits(many, stateTxs)
 }

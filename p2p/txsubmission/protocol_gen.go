@@ -14,214 +14,214 @@ import (
 // sharedTable is that of all sessions. It is never written.
 var sharedTable = Protocol()
 
-// NewInitiator starts txsubmission/2 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newInitiator starts txsubmission/2 as the initiator. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorIdle, *p2p.Session) {
+func newInitiator(ctx context.Context, c p2p.Conn) (initiatorIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Initiator, c)
-	return InitiatorIdle{s.Turn()}, s
+	return initiatorIdle{s.Turn()}, s
 }
 
-// InitiatorIdle is the initiator in state Idle: it sends AwaitIDs, RequestIDs, RequestTxs or Done.
+// initiatorIdle is the initiator in state Idle: it sends AwaitIDs, RequestIDs, RequestTxs or Done.
 //
 //p2p:linear
-type InitiatorIdle struct {
+type initiatorIdle struct {
 	turn p2p.Turn
 }
 
 // AwaitIDs sends a AwaitIDs and goes to IDsWait.
-func (s InitiatorIdle) AwaitIDs(m *MsgAwaitIDs) (InitiatorIDsWait, error) {
+func (s initiatorIdle) AwaitIDs(m *MsgAwaitIDs) (initiatorIDsWait, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorIDsWait{next}, err
+	return initiatorIDsWait{next}, err
 }
 
 // RequestIDs sends a RequestIDs and goes to IDsNow.
-func (s InitiatorIdle) RequestIDs(m *MsgRequestIDs) (InitiatorIDsNow, error) {
+func (s initiatorIdle) RequestIDs(m *MsgRequestIDs) (initiatorIDsNow, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorIDsNow{next}, err
+	return initiatorIDsNow{next}, err
 }
 
 // RequestTxs sends a RequestTxs and goes to Txs.
-func (s InitiatorIdle) RequestTxs(m *MsgRequestTxs) (InitiatorTxs, error) {
+func (s initiatorIdle) RequestTxs(m *MsgRequestTxs) (initiatorTxs, error) {
 	next, err := s.turn.Send(m)
-	return InitiatorTxs{next}, err
+	return initiatorTxs{next}, err
 }
 
 // Done sends a Done, and nothing can follow.
-func (s InitiatorIdle) Done() error {
+func (s initiatorIdle) Done() error {
 	_, err := s.turn.Send(new(MsgDone))
 	return err
 }
 
-// InitiatorIDsWait is the initiator in state IDsWait: it receives ReplyIDs.
+// initiatorIDsWait is the initiator in state IDsWait: it receives ReplyIDs.
 //
 //p2p:linear
-type InitiatorIDsWait struct {
+type initiatorIDsWait struct {
 	turn p2p.Turn
 }
 
 // Recv waits for ever for a ReplyIDs, which leads to Idle. The message is the caller's to keep.
-func (s InitiatorIDsWait) Recv() (*MsgReplyIDs, InitiatorIdle, error) {
+func (s initiatorIDsWait) Recv() (*MsgReplyIDs, initiatorIdle, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
-		return nil, InitiatorIdle{}, err
+		return nil, initiatorIdle{}, err
 	}
 	got, ok := m.(*MsgReplyIDs)
 	if !ok {
-		return nil, InitiatorIdle{}, s.turn.Misfit(m)
+		return nil, initiatorIdle{}, s.turn.Misfit(m)
 	}
-	return got, InitiatorIdle{next}, nil
+	return got, initiatorIdle{next}, nil
 }
 
-// InitiatorIDsNow is the initiator in state IDsNow: it receives ReplyIDs.
+// initiatorIDsNow is the initiator in state IDsNow: it receives ReplyIDs.
 //
 //p2p:linear
-type InitiatorIDsNow struct {
+type initiatorIDsNow struct {
 	turn p2p.Turn
 }
 
 // Recv waits up to 10s for a ReplyIDs, which leads to Idle. The message is the caller's to keep.
-func (s InitiatorIDsNow) Recv() (*MsgReplyIDs, InitiatorIdle, error) {
+func (s initiatorIDsNow) Recv() (*MsgReplyIDs, initiatorIdle, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
-		return nil, InitiatorIdle{}, err
+		return nil, initiatorIdle{}, err
 	}
 	got, ok := m.(*MsgReplyIDs)
 	if !ok {
-		return nil, InitiatorIdle{}, s.turn.Misfit(m)
+		return nil, initiatorIdle{}, s.turn.Misfit(m)
 	}
-	return got, InitiatorIdle{next}, nil
+	return got, initiatorIdle{next}, nil
 }
 
-// InitiatorTxs is the initiator in state Txs: it receives ReplyTxs.
+// initiatorTxs is the initiator in state Txs: it receives ReplyTxs.
 //
 //p2p:linear
-type InitiatorTxs struct {
+type initiatorTxs struct {
 	turn p2p.Turn
 }
 
 // Recv waits up to 30s for a ReplyTxs, which leads to Idle. The message is the caller's to keep.
-func (s InitiatorTxs) Recv() (*MsgReplyTxs, InitiatorIdle, error) {
+func (s initiatorTxs) Recv() (*MsgReplyTxs, initiatorIdle, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
-		return nil, InitiatorIdle{}, err
+		return nil, initiatorIdle{}, err
 	}
 	got, ok := m.(*MsgReplyTxs)
 	if !ok {
-		return nil, InitiatorIdle{}, s.turn.Misfit(m)
+		return nil, initiatorIdle{}, s.turn.Misfit(m)
 	}
-	return got, InitiatorIdle{next}, nil
+	return got, initiatorIdle{next}, nil
 }
 
-// NewResponder starts txsubmission/2 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
+// newResponder starts txsubmission/2 as the responder. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The
 // state is for the next step; each step gives the state for the one that follows, and makes the one before stale.
-func NewResponder(ctx context.Context, c p2p.Conn) (ResponderIdle, *p2p.Session) {
+func newResponder(ctx context.Context, c p2p.Conn) (responderIdle, *p2p.Session) {
 	s := p2p.NewSession(ctx, sharedTable, table.Responder, c)
-	return ResponderIdle{s.Turn()}, s
+	return responderIdle{s.Turn()}, s
 }
 
-// ResponderIdle is the responder in state Idle: it receives AwaitIDs, RequestIDs, RequestTxs or Done.
+// responderIdle is the responder in state Idle: it receives AwaitIDs, RequestIDs, RequestTxs or Done.
 //
 //p2p:linear
-type ResponderIdle struct {
+type responderIdle struct {
 	turn p2p.Turn
 }
 
-// ResponderIdleMsg is what can come in Idle: one of
-//   - *ResponderIdleAwaitIDs
-//   - *ResponderIdleRequestIDs
-//   - *ResponderIdleRequestTxs
-//   - *ResponderIdleDone
+// responderIdleMsg is what can come in Idle: one of
+//   - *responderIdleAwaitIDs
+//   - *responderIdleRequestIDs
+//   - *responderIdleRequestTxs
+//   - *responderIdleDone
 //
 //p2p:answers
 //sumtype:decl
-type ResponderIdleMsg interface{ isResponderIdle() }
+type responderIdleMsg interface{ isresponderIdle() }
 
-// ResponderIdleAwaitIDs is a AwaitIDs that came in Idle.
-type ResponderIdleAwaitIDs struct {
+// responderIdleAwaitIDs is a AwaitIDs that came in Idle.
+type responderIdleAwaitIDs struct {
 	*MsgAwaitIDs
-	Next ResponderIDsWait
+	Next responderIDsWait
 }
 
-func (*ResponderIdleAwaitIDs) isResponderIdle() {}
+func (*responderIdleAwaitIDs) isresponderIdle() {}
 
-// ResponderIdleRequestIDs is a RequestIDs that came in Idle.
-type ResponderIdleRequestIDs struct {
+// responderIdleRequestIDs is a RequestIDs that came in Idle.
+type responderIdleRequestIDs struct {
 	*MsgRequestIDs
-	Next ResponderIDsNow
+	Next responderIDsNow
 }
 
-func (*ResponderIdleRequestIDs) isResponderIdle() {}
+func (*responderIdleRequestIDs) isresponderIdle() {}
 
-// ResponderIdleRequestTxs is a RequestTxs that came in Idle.
-type ResponderIdleRequestTxs struct {
+// responderIdleRequestTxs is a RequestTxs that came in Idle.
+type responderIdleRequestTxs struct {
 	*MsgRequestTxs
-	Next ResponderTxs
+	Next responderTxs
 }
 
-func (*ResponderIdleRequestTxs) isResponderIdle() {}
+func (*responderIdleRequestTxs) isresponderIdle() {}
 
-// ResponderIdleDone is a Done that came in Idle, and nothing can follow.
-type ResponderIdleDone struct {
+// responderIdleDone is a Done that came in Idle, and nothing can follow.
+type responderIdleDone struct {
 }
 
-func (*ResponderIdleDone) isResponderIdle() {}
+func (*responderIdleDone) isresponderIdle() {}
 
 // Recv waits for ever for one of its messages. The answer and the message in it are the caller's to keep.
-func (s ResponderIdle) Recv() (ResponderIdleMsg, error) {
+func (s responderIdle) Recv() (responderIdleMsg, error) {
 	m, next, err := s.turn.Receive()
 	if err != nil {
 		return nil, err
 	}
 	switch m := m.(type) {
 	case *MsgAwaitIDs:
-		return &ResponderIdleAwaitIDs{m, ResponderIDsWait{next}}, nil
+		return &responderIdleAwaitIDs{m, responderIDsWait{next}}, nil
 	case *MsgRequestIDs:
-		return &ResponderIdleRequestIDs{m, ResponderIDsNow{next}}, nil
+		return &responderIdleRequestIDs{m, responderIDsNow{next}}, nil
 	case *MsgRequestTxs:
-		return &ResponderIdleRequestTxs{m, ResponderTxs{next}}, nil
+		return &responderIdleRequestTxs{m, responderTxs{next}}, nil
 	case *MsgDone:
-		return &ResponderIdleDone{}, nil
+		return &responderIdleDone{}, nil
 	}
 	return nil, s.turn.Misfit(m)
 }
 
-// ResponderIDsWait is the responder in state IDsWait: it sends ReplyIDs.
+// responderIDsWait is the responder in state IDsWait: it sends ReplyIDs.
 //
 //p2p:linear
-type ResponderIDsWait struct {
+type responderIDsWait struct {
 	turn p2p.Turn
 }
 
 // ReplyIDs sends a ReplyIDs and goes to Idle.
-func (s ResponderIDsWait) ReplyIDs(m *MsgReplyIDs) (ResponderIdle, error) {
+func (s responderIDsWait) ReplyIDs(m *MsgReplyIDs) (responderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
-// ResponderIDsNow is the responder in state IDsNow: it sends ReplyIDs.
+// responderIDsNow is the responder in state IDsNow: it sends ReplyIDs.
 //
 //p2p:linear
-type ResponderIDsNow struct {
+type responderIDsNow struct {
 	turn p2p.Turn
 }
 
 // ReplyIDs sends a ReplyIDs and goes to Idle.
-func (s ResponderIDsNow) ReplyIDs(m *MsgReplyIDs) (ResponderIdle, error) {
+func (s responderIDsNow) ReplyIDs(m *MsgReplyIDs) (responderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
-// ResponderTxs is the responder in state Txs: it sends ReplyTxs.
+// responderTxs is the responder in state Txs: it sends ReplyTxs.
 //
 //p2p:linear
-type ResponderTxs struct {
+type responderTxs struct {
 	turn p2p.Turn
 }
 
 // ReplyTxs sends a ReplyTxs and goes to Idle.
-func (s ResponderTxs) ReplyTxs(m *MsgReplyTxs) (ResponderIdle, error) {
+func (s responderTxs) ReplyTxs(m *MsgReplyTxs) (responderIdle, error) {
 	next, err := s.turn.Send(m)
-	return ResponderIdle{next}, err
+	return responderIdle{next}, err
 }
 
 // AppendCBOR appends the body: what table.AppendBody calls.

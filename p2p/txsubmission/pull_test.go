@@ -164,7 +164,7 @@ func TestAnnouncedTwice(t *testing.T) {
 		if len(heard) != 4 {
 			err = errors.Join(err, fmt.Errorf("%d answers", len(heard)))
 		}
-		return errors.Join(err, r.honest(), err2, violates(ended, p2p.Invalid, StateIdle))
+		return errors.Join(err, r.honest(), err2, violates(ended, p2p.Invalid, stateIdle))
 	})
 	require.NoError(t, rep.Err)
 }

@@ -130,7 +130,7 @@ func (p *pull) retry(ctx context.Context) error {
 
 // moreIDsWithRetries is moreIDs, during which a second task retries: the peer may be silent for ever.
 // A pass that has begun is finished.
-func (p *pull) moreIDsWithRetries(ctx context.Context, idle InitiatorIdle) (InitiatorIdle, error) {
+func (p *pull) moreIDsWithRetries(ctx context.Context, idle initiatorIdle) (initiatorIdle, error) {
 	answered := stm.NewVar(false)
 	var sessionErr error
 	err := registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {

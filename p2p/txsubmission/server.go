@@ -32,7 +32,7 @@ func Serve(ctx context.Context, c p2p.Conn, src Source) error {
 }
 
 func runServer(ctx context.Context, c p2p.Conn, src Source, repeat repeater) error {
-	idle, session := NewResponder(ctx, c)
+	idle, session := newResponder(ctx, c)
 	defer func() { _ = session.Close(closeLimit) }() // if it has not ended by an error of its own, what was sent still arrives
 	s := &server{s: session, src: src, rest: restMin, repeat: repeat}
 	s.routes.src, _ = src.(RelaySource)
@@ -42,13 +42,13 @@ func runServer(ctx context.Context, c p2p.Conn, src Source, repeat repeater) err
 			return err
 		}
 		switch m := m.(type) {
-		case *ResponderIdleAwaitIDs:
+		case *responderIdleAwaitIDs:
 			idle, err = s.awaited(ctx, m)
-		case *ResponderIdleRequestIDs:
+		case *responderIdleRequestIDs:
 			idle, err = s.requested(ctx, m)
-		case *ResponderIdleRequestTxs:
+		case *responderIdleRequestTxs:
 			idle, err = s.txs(ctx, m)
-		case *ResponderIdleDone:
+		case *responderIdleDone:
 			return session.Close(closeLimit)
 		}
 		if err != nil {
@@ -89,7 +89,7 @@ const (
 )
 
 // awaited announces what there is, once there is something.
-func (s *server) awaited(ctx context.Context, m *ResponderIdleAwaitIDs) (idle ResponderIdle, err error) {
+func (s *server) awaited(ctx context.Context, m *responderIdleAwaitIDs) (idle responderIdle, err error) {
 	s.acknowledge(m.Ack)
 	for {
 		b, err := p2p.Wait(ctx, s.s, func(tx *stm.Tx) *batch { // a pointer, since what is waited for lies on the stack several times
@@ -122,7 +122,7 @@ func (s *server) ready(tx *stm.Tx, most int) (*batch, error) {
 }
 
 // requested announces what there is now.
-func (s *server) requested(ctx context.Context, m *ResponderIdleRequestIDs) (idle ResponderIdle, err error) {
+func (s *server) requested(ctx context.Context, m *responderIdleRequestIDs) (idle responderIdle, err error) {
 	if s.acknowledge(m.Ack); len(s.outstanding) == 0 {
 		return idle, s.s.Invalid(errors.New("txsubmission: no wait while nothing is outstanding"))
 	}
@@ -209,7 +209,7 @@ func (s *server) next(tx *stm.Tx, most int) *batch {
 }
 
 // txs sends what is asked for and still there.
-func (s *server) txs(ctx context.Context, m *ResponderIdleRequestTxs) (idle ResponderIdle, err error) {
+func (s *server) txs(ctx context.Context, m *responderIdleRequestTxs) (idle responderIdle, err error) {
 	asked, err := s.ask(m.IDs)
 	if err != nil {
 		return idle, s.s.Invalid(err)

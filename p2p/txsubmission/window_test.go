@@ -66,7 +66,7 @@ func TestOurOwnSlownessDoesNotShrinkTheWindow(t *testing.T) {
 				return dictate(bring(all[:4]...), bring(all[4:]...))(ctx, p2p.Conn{Stream: b})
 			})
 			conn := p2p.Conn{Stream: a}
-			idle, s := NewInitiator(ctx, conn)
+			idle, s := newInitiator(ctx, conn)
 			p := client(cfg).newPull(&conn, s)
 			for run := range slices.Chunk(announce(all...).IDs, 4) {
 				var err error

@@ -49,22 +49,22 @@ func (m *model) code() ([]byte, error) {
 
 // start is the constructor of a role.
 func (m *model) start(w *writer, role table.Agency) {
-	r, first := roleName(role), stateType(role, m.Initial)
-	w.line("\n// New%s starts %s/%d as the %s. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The", r, m.Name, m.Version, role)
+	r, first := roleName(role), m.stateType(role, m.Initial)
+	w.line("\n// %s starts %s/%d as the %s. The session is for all but steps: p2p.Wait, Close, Invalid, Peer. The", m.constructor(role), m.Name, m.Version, role)
 	w.line("// state is for the next step; each step gives the state for the one that follows, and makes the one before stale.")
-	w.line("func New%s(ctx context.Context, c p2p.Conn) (%s, *p2p.Session) {", r, first)
+	w.line("func %s(ctx context.Context, c p2p.Conn) (%s, *p2p.Session) {", m.constructor(role), first)
 	w.line("s := p2p.NewSession(ctx, sharedTable, table.%s, c)", r)
 	w.line("return %s{s.Turn()}, s\n}", first)
 }
 
 // value is the expression of a state that is reached by a turn.
 func (m *model) value(role table.Agency, id table.StateID, turn string) string {
-	return fmt.Sprintf("%s{%s}", stateType(role, id), turn)
+	return fmt.Sprintf("%s{%s}", m.stateType(role, id), turn)
 }
 
 func (m *model) declare(w *writer, role table.Agency, s *table.State, does string) {
-	w.line("\n// %s is the %s in state %s: %s.\n//\n//p2p:linear", stateType(role, s.Name), role, s.Name, does)
-	w.line("type %s struct {\nturn p2p.Turn\n}", stateType(role, s.Name))
+	w.line("\n// %s is the %s in state %s: %s.\n//\n//p2p:linear", m.stateType(role, s.Name), role, s.Name, does)
+	w.line("type %s struct {\nturn p2p.Turn\n}", m.stateType(role, s.Name))
 }
 
 // sender is a state in which the role has agency.
@@ -74,13 +74,13 @@ func (m *model) sender(w *writer, role table.Agency, s *table.State) {
 	m.enterPipe(w, role, s)
 	for _, spec := range specs {
 		arg, msg := m.argument(spec)
-		method := fmt.Sprintf("func (s %s) %s(%s)", stateType(role, s.Name), spec.Name, arg)
+		method := fmt.Sprintf("func (s %s) %s(%s)", m.stateType(role, s.Name), spec.Name, arg)
 		if m.final(spec.To) {
 			w.line("\n// %s sends a %s, and nothing can follow.\n%s error {", spec.Name, spec.Name, method)
 			w.line("_, err := s.turn.Send(%s)\nreturn err\n}", msg)
 			continue
 		}
-		w.line("\n// %s sends a %s and goes to %s.\n%s (%s, error) {", spec.Name, spec.Name, spec.To, method, stateType(role, spec.To))
+		w.line("\n// %s sends a %s and goes to %s.\n%s (%s, error) {", spec.Name, spec.Name, spec.To, method, m.stateType(role, spec.To))
 		w.line("next, err := s.turn.Send(%s)\nreturn %s, err\n}", msg, m.value(role, spec.To, "next"))
 	}
 }
@@ -106,10 +106,10 @@ func (m *model) receiver(w *writer, role table.Agency, s *table.State) {
 		m.recvOne(w, role, s, specs[0])
 		return
 	}
-	t := stateType(role, s.Name)
+	t := m.stateType(role, s.Name)
 	w.line("\n// %sMsg is what can come in %s: one of", t, s.Name)
 	for _, spec := range specs {
-		w.line("//   - *%s", armType(role, s.Name, spec))
+		w.line("//   - *%s", m.armType(role, s.Name, spec))
 	}
 	w.line("//\n//p2p:answers\n//sumtype:decl\ntype %sMsg interface{ is%s() }", t, t)
 	for _, spec := range specs {
@@ -132,7 +132,7 @@ func (m *model) receiver(w *writer, role table.Agency, s *table.State) {
 
 // arm is the type of one of several answers.
 func (m *model) arm(w *writer, role table.Agency, s *table.State, spec *table.MessageSpec) {
-	t := armType(role, s.Name, spec)
+	t := m.armType(role, s.Name, spec)
 	if m.final(spec.To) {
 		w.line("\n// %s is a %s that came in %s, and nothing can follow.\ntype %s struct {", t, spec.Name, s.Name, t)
 	} else {
@@ -142,9 +142,9 @@ func (m *model) arm(w *writer, role table.Agency, s *table.State, spec *table.Me
 		w.line("*%s", m.goType(spec))
 	}
 	if !m.final(spec.To) {
-		w.line("Next %s", stateType(role, spec.To))
+		w.line("Next %s", m.stateType(role, spec.To))
 	}
-	w.line("}\n\nfunc (*%s) is%s() {}", t, stateType(role, s.Name))
+	w.line("}\n\nfunc (*%s) is%s() {}", t, m.stateType(role, s.Name))
 }
 
 func (m *model) recvArm(w *writer, role table.Agency, s *table.State, spec *table.MessageSpec) {
@@ -155,7 +155,7 @@ func (m *model) recvArm(w *writer, role table.Agency, s *table.State, spec *tabl
 	if !m.final(spec.To) {
 		parts = append(parts, m.value(role, spec.To, "next"))
 	}
-	w.line("case *%s:\nreturn &%s{%s}, nil", m.goType(spec), armType(role, s.Name, spec), strings.Join(parts, ", "))
+	w.line("case *%s:\nreturn &%s{%s}, nil", m.goType(spec), m.armType(role, s.Name, spec), strings.Join(parts, ", "))
 }
 
 // recvOne is Recv of a state in which one message alone can come.
@@ -166,7 +166,7 @@ func (m *model) recvOne(w *writer, role table.Agency, s *table.State, spec *tabl
 	}
 	leads := "and nothing can follow"
 	if !m.final(spec.To) {
-		t := stateType(role, spec.To)
+		t := m.stateType(role, spec.To)
 		types, none, some = append(types, t), append(none, t+"{}"), append(some, m.value(role, spec.To, "next"))
 		leads = "which leads to " + string(spec.To)
 	}
@@ -180,7 +180,7 @@ func (m *model) recvOne(w *writer, role table.Agency, s *table.State, spec *tabl
 	if bare(spec) {
 		got = "_"
 	}
-	w.line("\n// Recv waits %s for a %s, %s. The message is the caller's to keep.\nfunc (s %s) Recv() (%s) {", m.patience(s), spec.Name, leads, stateType(role, s.Name), join(types, "error"))
+	w.line("\n// Recv waits %s for a %s, %s. The message is the caller's to keep.\nfunc (s %s) Recv() (%s) {", m.patience(s), spec.Name, leads, m.stateType(role, s.Name), join(types, "error"))
 	w.line("m, %s, err := s.turn.Receive()\nif err != nil {\nreturn %s\n}", next, join(none, "err"))
 	w.line("%s, ok := m.(*%s)\nif !ok {\nreturn %s\n}\nreturn %s\n}", got, m.goType(spec), join(none, "s.turn.Misfit(m)"), join(some, "nil"))
 }

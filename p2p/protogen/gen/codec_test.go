@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/p2p/internal/measure"
 	"github.com/synodkit/synod/p2p/p2ptest"
 	"github.com/synodkit/synod/p2p/protogen/gen"
 	"github.com/synodkit/synod/p2p/protogen/gen/testdata/kinds"
@@ -79,7 +80,7 @@ func beside(b *testing.B, name string, ours, peer func()) {
 		defer runtime.KeepAlive(heap)
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 		defer debug.SetGCPercent(debug.SetGCPercent(-1))
-		p2ptest.Beside(b, 3000, ours, peer)
+		measure.Beside(b, 3000, ours, peer)
 	})
 }
 

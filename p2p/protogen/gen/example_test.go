@@ -1,7 +1,11 @@
 package gen_test
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/synodkit/synod/p2p/keepalive"
 	"github.com/synodkit/synod/p2p/protogen/gen"
@@ -41,4 +45,25 @@ func ExampleFiles() {
 	// 	state "Done" cannot be reached from "Idle"
 	// 	state "Idle" cannot end: no messages lead from it to a final state
 	// 	state "Pinged" cannot end: no messages lead from it to a final state
+}
+
+// A program of your own can do what the command does. Check then notices other options, or another table.
+func ExampleWrite() {
+	dir, err := os.MkdirTemp("", "keepalive")
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer os.RemoveAll(dir)
+	private, err := gen.Files(keepalive.Protocol(), gen.Config{Package: "keepalive", Unexported: true})
+	fmt.Println(errors.Join(err, gen.Write(dir, private), gen.Check(dir, private)))
+	code, err := os.ReadFile(filepath.Join(dir, gen.CodeFile))
+	fmt.Println(bytes.Contains(code, []byte("type initiatorIdle struct")), err)
+
+	public, err := gen.Files(keepalive.Protocol(), gen.Config{Package: "keepalive"})
+	fmt.Println(errors.Join(err, gen.Check(dir, public)))
+	// Output:
+	// <nil>
+	// true <nil>
+	// gen: outdated: run go generate: protocol_gen.go, line 16
 }

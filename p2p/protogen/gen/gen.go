@@ -23,6 +23,10 @@ var ErrOutdated = errors.New("gen: outdated: run go generate")
 type Config struct {
 	Package string // the name of the package that has the table and the messages; types of other packages are imported
 	Table   string // the function that gives the table, default "Protocol"
+
+	// Unexported makes the state types and their constructors private, as in initiatorIdle and
+	// newInitiator. It suits a package whose own functions run both roles.
+	Unexported bool
 }
 
 // File is one generated file.

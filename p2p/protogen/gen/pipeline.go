@@ -68,21 +68,21 @@ func (m *model) enterPipe(w *writer, role table.Agency, s *table.State) {
 	if p == nil {
 		return
 	}
-	t := stateType(role, p.id)
+	t := m.stateType(role, p.id)
 	w.line("\n// Pipeline is for sending up to %d %s before the first is answered.\nfunc (s %s) Pipeline() %s { return %s }",
-		p.spec.Pipeline.High, p.spec.Name, stateType(role, s.Name), t, m.value(role, p.id, "s.turn"))
+		p.spec.Pipeline.High, p.spec.Name, m.stateType(role, s.Name), t, m.value(role, p.id, "s.turn"))
 }
 
 // pipeMethods are what a pipeline has besides Recv.
 func (m *model) pipeMethods(w *writer, p *pipe) {
-	t, from := stateType(p.role, p.id), p.spec.From[0]
+	t, from := m.stateType(p.role, p.id), p.spec.From[0]
 	arg, msg := m.argument(p.spec)
 	w.line("\n// %s sends a %s ahead; its answers come after those to the ones before. Call it while there is Room.", p.spec.Name, p.spec.Name)
 	w.line("func (s %s) %s(%s) (%s, error) {\nnext, err := s.turn.Ahead(%s)\nreturn %s, err\n}", t, p.spec.Name, arg, t, msg, m.value(p.role, p.id, "next"))
 	w.line("\n// Room says whether to send another now: up to %d, and then again once no more than %d are not answered.", p.spec.Pipeline.High, p.spec.Pipeline.Low)
 	w.line("func (s %s) Room() bool { return s.turn.Room() }", t)
 	w.line("\n// %s is the state that the pipeline began in, once every %s is answered; before that it is an error, which ends the session.", from, p.spec.Name)
-	w.line("func (s %s) %s() (%s, error) { return %s, s.turn.Drained() }", t, from, stateType(p.role, from), m.value(p.role, from, "s.turn"))
+	w.line("func (s %s) %s() (%s, error) { return %s, s.turn.Drained() }", t, from, m.stateType(p.role, from), m.value(p.role, from, "s.turn"))
 }
 
 // checkPipeNames: the methods of a pipeline, and of the state before it, must differ.

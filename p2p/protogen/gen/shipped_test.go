@@ -25,7 +25,7 @@ func TestShippedProtocolsAreGeneratedUnchanged(t *testing.T) {
 		advertise.Protocol(), blockfetch.Protocol(), chainsync.Protocol(), facts.Protocol(),
 		handshake.Protocol(), lossy.Protocol(), statesync.Protocol(),
 	} {
-		files, err := gen.Files(p, gen.Config{Package: p.Name})
+		files, err := gen.Files(p, gen.Config{Package: p.Name, Unexported: p.Name != "chainsync"})
 		require.NoError(t, errors.Join(err, gen.Check(filepath.Join("..", "..", p.Name), files)), p.Name)
 	}
 }
