@@ -124,7 +124,7 @@ func TestEndIsNotTrusted(t *testing.T) {
 		want := 40
 		switch change {
 		case "torn":
-			put(t, mem, (disk.Chain{Store: mem}).ChunkKey(40, 0), make([]byte, disk.ChunkBytes))
+			put(t, mem, (disk.Chain{Store: mem}).ChunkKey(40, 0), make([]byte, storedChunkBytes))
 		case "rolled back":
 			cfg.SnapshotAtEnd = false
 			open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {

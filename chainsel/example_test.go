@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"iter"
+	"slices"
+	"strings"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
@@ -168,4 +172,35 @@ func ExampleLongest() {
 	var o chainsel.Longest
 	fmt.Println(o.Compare(high, low) > 0, o.Compare(low, other) > 0, o.Compare(low, low))
 	// Output: true true 0
+}
+
+// A new node starts from a snapshot instead of the genesis, and never stores the blocks before it.
+func ExampleBegin() {
+	cfg := chainsel.Config[string]{
+		Genesis: root, Initial: "once", K: 10, Ledger: story{}, Store: store.NewMemory(),
+		Encode: func(s string) iter.Seq[[]byte] { return slices.Values([][]byte{[]byte(s)}) },
+		Decode: func(r io.Reader, _ chain.Block) (string, error) {
+			text, err := io.ReadAll(r)
+			return string(text), err
+		},
+	}
+	last := next(next(root, "upon").Header.Tip(), "a")
+	state := "once upon a"
+	err := registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
+		snapshot := chain.Snapshot{After: last, Bytes: uint64(len(state)), State: strings.NewReader(state)}
+		if err := chainsel.Begin(ctx, cfg, snapshot); err != nil {
+			return err
+		}
+		c, err := chainsel.Open(ctx, s, cfg)
+		if err != nil {
+			return err
+		}
+		decide(ctx, c, next(last.Header.Tip(), "time"))
+		fmt.Println(stm.Query(ctx, func(tx *stm.Tx) string { return c.Selection(tx).State }))
+		return nil
+	})
+	fmt.Println(err)
+	// Output:
+	// once upon a time <nil>
+	// <nil>
 }

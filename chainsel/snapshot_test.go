@@ -46,7 +46,7 @@ func counted(n int) (out []chain.Block) {
 }
 
 // padding makes an encoded state longer than two chunks.
-var padding = make([]byte, disk.ChunkBytes)
+var padding = make([]byte, storedChunkBytes)
 
 func encodeTallied(s tallied) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
@@ -57,7 +57,7 @@ func encodeTallied(s tallied) iter.Seq[[]byte] {
 
 func decodeTallied(r io.Reader, _ chain.Block) (s tallied, err error) {
 	raw, err := io.ReadAll(r)
-	if err != nil || len(raw) != 40+2*disk.ChunkBytes-1 {
+	if err != nil || len(raw) != 40+2*storedChunkBytes-1 {
 		return s, errors.Join(err, errBad)
 	}
 	return tallied{int(binary.BigEndian.Uint64(raw)), chain.Hash(raw[8:])}, nil
@@ -430,3 +430,6 @@ func unwritten[S any](tx *stm.Tx, c *Chain[S]) bool {
 	_, ok := databaseOf(c).keeper.next.Find(tx, struct{}{})
 	return ok
 }
+
+// storedChunkBytes is the size of the parts in which package disk stores a state.
+const storedChunkBytes = 256 << 10

@@ -69,7 +69,7 @@ func TestGreed(t *testing.T) {
 			if err := until(ctx, "it is penalised", func(tx *stm.Tx) bool { return d.ledger.Score(tx, evil) < 0 && !refused(tx) }); err != nil {
 				return err
 			}
-			if took := env.Now(ctx).Sub(start); took < account.GreedAfter {
+			if took := env.Now(ctx).Sub(start); took < time.Minute {
 				return fmt.Errorf("penalised after %v", took)
 			}
 			if err := until(ctx, "it is refused", refused); err != nil {

@@ -57,3 +57,24 @@ func ExampleRecord() {
 	}
 	// Output: 1 0s main: reads balance writes balance
 }
+
+// unlucky runs the first task that is ready, and takes the last alternative of every choice.
+type unlucky struct{}
+
+var _ sim.Chooser = unlucky{}
+
+func (unlucky) Pick([]*sim.Task, int) int               { return 0 }
+func (unlucky) Choose(_ *sim.Task, _ string, n int) int { return n - 1 }
+
+// A scheduler that is also a Chooser decides what env.Choose returns. The other two options suit a
+// test under the race detector, which should see the tasks as concurrent, and makes each step slow.
+func ExampleChooser() {
+	report := sim.Run(1, func(ctx context.Context) error {
+		fmt.Println("replicas that fail:", env.Choose(ctx, "failures", 4))
+		return nil
+	}, sim.With(unlucky{}), sim.Races(), sim.StuckAfter(5*time.Minute))
+	fmt.Println(report.Err)
+	// Output:
+	// replicas that fail: 3
+	// <nil>
+}

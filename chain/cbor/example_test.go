@@ -25,3 +25,27 @@ func Example() {
 	// 500 slot <nil>
 	// 0  cbor: not the canonical encoding: pair: not the shortest form
 }
+
+// The Set functions read into fields of any named type, and refuse a number that does not fit.
+func ExampleSetInt() {
+	type celsius int8
+	for _, degrees := range []int64{-40, 200} {
+		var reading struct {
+			Temperature celsius
+			Outdoors    bool
+		}
+		b := cbor.AppendBool(cbor.AppendInt(cbor.AppendArray(nil, 2), degrees), true)
+		r := cbor.NewReader("reading", b)
+		r.Array(2)
+		cbor.SetInt(&r, &reading.Temperature)
+		cbor.SetBool(&r, &reading.Outdoors)
+		if err := r.End(); err != nil {
+			fmt.Println(err)
+			continue
+		}
+		fmt.Printf("%+v\n", reading)
+	}
+	// Output:
+	// {Temperature:-40 Outdoors:true}
+	// cbor: not the canonical encoding: reading: 200 does not fit
+}

@@ -28,6 +28,6 @@
 //
 // # Limits
 //
-// A state is written and read in parts of [ChunkBytes], and is never whole in memory. [Chain.Headers] and [Chain.After] hold all the headers that they are
+// A state is written and read in parts of 256 KiB, and is never whole in memory. [Chain.Headers] and [Chain.After] hold all the headers that they are
 // asked for.
 package disk

@@ -14,8 +14,8 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// ChunkBytes is what a part of a stored state holds, but for the last.
-const ChunkBytes = 256 << 10
+// chunkBytes is what a part of a stored state holds, but for the last.
+const chunkBytes = 256 << 10
 
 const manifestBytes = 8 + 8 + 32 + 8 + 32
 
@@ -76,7 +76,7 @@ type StateWriter struct {
 
 // StateWriter makes one whose parts go to write.
 func (d Chain) StateWriter(at chain.Tip, write func(*store.Batch) error) *StateWriter {
-	return &StateWriter{d: d, s: Snapshot{At: at}, sum: d.sealing(at), room: make([]byte, 0, ChunkBytes), write: write}
+	return &StateWriter{d: d, s: Snapshot{At: at}, sum: d.sealing(at), room: make([]byte, 0, chunkBytes), write: write}
 }
 
 // Write implements io.Writer. An error is write's, and ends the writing.
@@ -85,9 +85,9 @@ func (w *StateWriter) Write(p []byte) (int, error) {
 	w.s.Bytes += uint64(len(p))
 	// After an error, flush makes no more room, and the loop would never end.
 	for rest := p; len(rest) > 0 && w.s.Err == nil; {
-		n := min(len(rest), ChunkBytes-len(w.room))
+		n := min(len(rest), chunkBytes-len(w.room))
 		w.room, rest = append(w.room, rest[:n]...), rest[n:]
-		if len(w.room) == ChunkBytes {
+		if len(w.room) == chunkBytes {
 			w.flush()
 		}
 	}
@@ -158,10 +158,10 @@ type stateReader struct {
 func (r *stateReader) Skip(bytes uint64) error {
 	buffered := min(bytes, uint64(len(r.chunk)))
 	r.chunk = r.chunk[buffered:]
-	whole := min(bytes-buffered, r.left) / ChunkBytes
+	whole := min(bytes-buffered, r.left) / chunkBytes
 	r.i += uint32(whole)
-	r.left -= whole * ChunkBytes
-	_, err := io.CopyN(io.Discard, r, int64(bytes-buffered-whole*ChunkBytes))
+	r.left -= whole * chunkBytes
+	_, err := io.CopyN(io.Discard, r, int64(bytes-buffered-whole*chunkBytes))
 	return err
 }
 
@@ -175,7 +175,7 @@ func (r *stateReader) Read(p []byte) (int, error) {
 		if err != nil {
 			return 0, fmt.Errorf("chunk %d: %w", r.i, err)
 		}
-		if uint64(len(b)) != min(r.left, ChunkBytes) {
+		if uint64(len(b)) != min(r.left, chunkBytes) {
 			return 0, ErrSnapshot
 		}
 		r.i, r.left, r.chunk = r.i+1, r.left-uint64(len(b)), b

@@ -102,10 +102,10 @@ func TestSlotsGoByStakeAndNoneIsEmpty(t *testing.T) {
 		made := n.forge(tip, slot+1)
 		require.NotEmpty(t, made)
 		for _, h := range made {
-			counts[IsPrimary(h)][Author(h)]++
+			counts[isPrimary(h)][Author(h)]++
 		}
 		tip = slices.MaxFunc(made, Compare)
-		require.Equal(t, slices.ContainsFunc(made, IsPrimary), IsPrimary(tip))
+		require.Equal(t, slices.ContainsFunc(made, isPrimary), isPrimary(tip))
 	}
 	for _, v := range n.stake.Validators {
 		share := float64(v.Weight) / 4
@@ -148,8 +148,8 @@ func TestOnlyPrimaryBlocksFeedTheRandomness(t *testing.T) {
 	for slot := range chain.Slot(20) {
 		before := n.stateAt(tip, slot+1).outputs
 		tip = n.forge(tip, slot+1)[0]
-		require.Equal(t, IsPrimary(tip), digestOf(tip).outputs != before, "slot %d", slot+1)
-		seen[IsPrimary(tip)] = true
+		require.Equal(t, isPrimary(tip), digestOf(tip).outputs != before, "slot %d", slot+1)
+		seen[isPrimary(tip)] = true
 	}
 	require.Len(t, seen, 2)
 }
@@ -210,3 +210,6 @@ func TestSignerRefusesARestoredStore(t *testing.T) {
 	_, err = OpenSigner(n.Rules, n.signers[0].key, restored)
 	require.ErrorIs(t, err, store.ErrRestored)
 }
+
+// isPrimary reports whether the author of a checked header has won the lottery.
+func isPrimary(h *chain.Header) bool { return digestOf(h).kind == primarySlot }

@@ -72,6 +72,3 @@ func (d *digest) output(purpose string) chain.Hash {
 
 // Author returns the validator that made a checked header.
 func Author(h *chain.Header) sign.PublicKey { return digestOf(h).author }
-
-// IsPrimary reports whether the author of a checked header has won the lottery.
-func IsPrimary(h *chain.Header) bool { return digestOf(h).kind == primarySlot }

@@ -34,6 +34,6 @@ func FuzzDigest(f *testing.F) {
 		}
 		require.Equal(t, Compare(h, good), -Compare(good, h))
 		accepted := n.check(parent, h) == nil
-		require.Equal(t, bytes.Equal(raw, valid), accepted && IsPrimary(h) == IsPrimary(good))
+		require.Equal(t, bytes.Equal(raw, valid), accepted && isPrimary(h) == isPrimary(good))
 	})
 }

@@ -23,3 +23,12 @@ func Example() {
 	fmt.Println(report.Err)
 	// Output: <nil>
 }
+
+// CrashSpec gives the checkers the variant that tolerates only crashes. Its simulation fails
+// unless a decision takes two message delays, which is one fewer than with Byzantine faults.
+func ExampleCrashSpec() {
+	const name = "5 validators: 2 for a decision"
+	simulate := assure.Of(modsmart.CrashSpec()).Latencies()[name]
+	fmt.Println(simulate(1).Err)
+	// Output: <nil>
+}

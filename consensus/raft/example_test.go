@@ -1,6 +1,7 @@
 package raft_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -74,4 +75,19 @@ func Example() {
 	// Output:
 	// one
 	// two
+}
+
+// A host of your own decodes what a peer has sent before it gives that to the rules of Table.
+func ExampleWire() {
+	codec := raft.Wire()
+	received := []byte{3, 7, 0, 0, 0, 0, 0, 0, 0} // a vote in term 7
+	message, err := codec.Decode(received)
+	fmt.Printf("%+v %v\n", message, err)
+	fmt.Println("one encoding:", bytes.Equal(codec.Append(nil, message), received))
+	_, err = codec.Decode(received[:5])
+	fmt.Println("a part is refused:", err != nil)
+	// Output:
+	// {Term:7} <nil>
+	// one encoding: true
+	// a part is refused: true
 }

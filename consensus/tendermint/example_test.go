@@ -143,3 +143,23 @@ func ExampleWorld() {
 	fmt.Println(r.States, "states,", r.Goals, "in which all have decided:", r.Err)
 	// Output: 2212 states, 146 in which all have decided: <nil>
 }
+
+// A monitor or an explorer can read what validators exchange. Decoding checks no signature.
+func ExampleDecodeDecision() {
+	block := tendermint.Block{Height: 7, Payload: []byte("transactions")}
+	raw := tendermint.Decision{Height: 7, Round: 1, Block: block.Bytes()}.Bytes()
+	decision, err := tendermint.DecodeDecision(raw)
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	decided, err := tendermint.DecodeBlock(decision.Block)
+	fmt.Printf("%s in round %d, %v\n", decided.Payload, decision.Round, err)
+
+	raw = tendermint.Message{Kind: tendermint.Prevote, Height: 8, ValidRound: tendermint.NoRound, Author: 2}.Bytes()
+	vote, err := tendermint.DecodeMessage(raw)
+	fmt.Println(vote.Kind, "for", vote.Value, "by validator", vote.Author, err)
+	// Output:
+	// transactions in round 1, <nil>
+	// PREVOTE for nil by validator 2 <nil>
+}

@@ -95,6 +95,8 @@ func (a api) backup(ctx context.Context, w http.ResponseWriter, r *http.Request)
 	return err
 }
 
+var _ host.BackupWriter = (*backupResponse)(nil)
+
 // backupResponse is a host.BackupWriter.
 type backupResponse struct {
 	http.ResponseWriter

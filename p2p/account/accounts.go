@@ -35,8 +35,8 @@ const (
 	waitMax  = time.Second // at a time
 )
 
-// GreedAfter is how long a peer is kept waiting in all before it is reported as greedy.
-const GreedAfter = time.Minute
+// greedAfter is how long a peer is kept waiting in all before it is reported as greedy.
+const greedAfter = time.Minute
 
 // Usage is what one session has cost.
 type Usage struct {
@@ -151,7 +151,7 @@ func (a *accounts) post(ctx context.Context, id uint64, more cost, holds, pushed
 			wait = a.hold(tx, peer)
 		}
 		l, _ := a.loads.Get(tx).Get(peer)
-		greedy := l.waited >= GreedAfter
+		greedy := l.waited >= greedAfter
 		if greedy {
 			l.waited = 0
 			a.loads.Set(tx, a.loads.Get(tx).Set(peer, l))
@@ -210,5 +210,5 @@ func (a *accounts) level(tx *stm.Tx, of trust.Class) float64 {
 			loads = append(loads, l.now(env.Time(tx)).level)
 		}
 	}
-	return Level(loads)
+	return fairLevel(loads)
 }

@@ -10,13 +10,13 @@
 // [MeterPushed] makes an exception for a protocol in which the peer sends unasked.
 //
 // A peer's load is the larger of two shares: of Config.BytesPerSecond, and of Config.Handling; it halves every second, as long as nothing is added. While
-// the loads of all come to less than 1, nobody waits. Else there is a level such that all loads, cut off there, come to 1 ([Level]); who is above it is read from
+// the loads of all come to less than 1, nobody waits. Else there is a level such that all loads, cut off there, come to 1; who is above it is read from
 // and written to only once its load has fallen so far, and so begins each session that it opens. So
 //
 //   - of n peers, one that takes at most an n-th of the capacity never waits;
 //   - who waits is not told, and loses nothing: its bytes fill the transport's window, and then it cannot send;
 //   - a wait is not held against the peer: the time limit of a state is put off by as much;
-//   - who has been kept waiting for [GreedAfter] in all is reported to Config.Greedy, which may be a peer ledger's Penalise: only who never stops is dropped.
+//   - who has been kept waiting for a minute in all is reported to Config.Greedy, which may be a peer ledger's Penalise: only who never stops is dropped.
 //
 // The level of the peers of Config.Essential is computed from their loads alone, so they never wait for others.
 // The same holds among them for the peers of Config.Trusted.

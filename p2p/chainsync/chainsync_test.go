@@ -119,16 +119,16 @@ func TestLyingServer(t *testing.T) {
 		state table.StateID
 		ours  chain.Fragment
 	}{
-		"an intersection that was not offered": {[]table.Message{&MsgIntersectFound{At: chain.Point{Slot: 1}}}, StateIntersect, ours},
-		"a header that does not link":          {script(ours, 3, forward(orphan)), StateCanAwait, ours},
-		"the same, after AwaitReply":           {script(ours, 3, &MsgAwaitReply{}, forward(orphan)), StateMustReply, ours},
-		"a header that Check refuses":          {script(ours, 3, forward(bad)), StateCanAwait, ours},
-		"a rollback to nowhere":                {script(ours, 3, &MsgRollBackward{To: chain.Point{Slot: 2, Hash: chain.Hash{1}}}), StateCanAwait, ours},
-		"a rollback deeper than k":             {script(long, 3, &MsgRollBackward{To: long.At(long.Len() - k - 2).Point()}), StateCanAwait, ours},
+		"an intersection that was not offered": {[]table.Message{&MsgIntersectFound{At: chain.Point{Slot: 1}}}, stateIntersect, ours},
+		"a header that does not link":          {script(ours, 3, forward(orphan)), stateCanAwait, ours},
+		"the same, after AwaitReply":           {script(ours, 3, &MsgAwaitReply{}, forward(orphan)), stateMustReply, ours},
+		"a header that Check refuses":          {script(ours, 3, forward(bad)), stateCanAwait, ours},
+		"a rollback to nowhere":                {script(ours, 3, &MsgRollBackward{To: chain.Point{Slot: 2, Hash: chain.Hash{1}}}), stateCanAwait, ours},
+		"a rollback deeper than k":             {script(long, 3, &MsgRollBackward{To: long.At(long.Len() - k - 2).Point()}), stateCanAwait, ours},
 		"a rollback past a full candidate": {
-			[]table.Message{&MsgIntersectFound{At: all.At(19).Point()}, &MsgRollBackward{To: all.At(9).Point()}}, StateCanAwait, late},
+			[]table.Message{&MsgIntersectFound{At: all.At(19).Point()}, &MsgRollBackward{To: all.At(9).Point()}}, stateCanAwait, late},
 		"a rollback to nowhere after a late anchor": {
-			[]table.Message{&MsgIntersectFound{At: all.At(15).Point()}, &MsgRollBackward{To: chain.Point{Slot: 16, Hash: chain.Hash{1}}}}, StateCanAwait, late},
+			[]table.Message{&MsgIntersectFound{At: all.At(15).Point()}, &MsgRollBackward{To: chain.Point{Slot: 16, Hash: chain.Hash{1}}}}, stateCanAwait, late},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(5) {

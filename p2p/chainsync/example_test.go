@@ -77,3 +77,41 @@ func Example() {
 	// checked block 3
 	// candidate ends at block 3 in slot 6
 }
+
+// The state types let a test play a peer step by step. This one shares no block with its client.
+func ExampleNewResponder() {
+	stranger := func(ctx context.Context, c p2p.Conn) error {
+		idle, session := chainsync.NewResponder(ctx, c)
+		request, err := idle.Recv()
+		if err != nil {
+			return err
+		}
+		find, ok := request.(*chainsync.ResponderIdleFindIntersect)
+		if !ok {
+			return fmt.Errorf("the first request is a %T", request)
+		}
+		fmt.Println("points offered:", len(find.Points))
+		if _, err := find.Next.IntersectNotFound(); err != nil {
+			return err
+		}
+		return session.Flush() // no Recv follows that would do it
+	}
+	genesis := chain.Point{Hash: chain.HashOf([]byte("genesis"))}
+	err := registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
+		a, b := p2ptest.Pipe(ctx)
+		s.Go("serve", func(ctx context.Context) error { return stranger(ctx, p2p.Conn{Peer: "client", Stream: b}) })
+		idle, _ := chainsync.NewInitiator(ctx, p2p.Conn{Peer: "server", Stream: a})
+		asked, err := idle.FindIntersect(&chainsync.MsgFindIntersect{Points: []chain.Point{genesis}})
+		if err != nil {
+			return err
+		}
+		answer, err := asked.Recv()
+		fmt.Printf("%T\n", answer)
+		return err
+	})
+	fmt.Println(err)
+	// Output:
+	// points offered: 1
+	// *chainsync.InitiatorIntersectIntersectNotFound
+	// <nil>
+}

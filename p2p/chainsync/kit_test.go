@@ -162,7 +162,7 @@ func dictate(answers ...table.Message) func(context.Context, p2p.Conn) error {
 	return func(ctx context.Context, c p2p.Conn) error {
 		s := p2p.NewSession(ctx, Protocol(), table.Responder, c)
 		for _, m := range answers {
-			if s.State() == StateIdle {
+			if s.State() == stateIdle {
 				if _, err := s.Recv(); err != nil {
 					return err
 				}

@@ -72,5 +72,5 @@ func TestLargestHeaderFits(t *testing.T) {
 	small := chain.NewHeader(fields, make([]byte, 1000))
 	h := chain.NewHeader(fields, make([]byte, 1000+chain.HeaderBytesMax-len(small.Bytes())))
 	require.Len(t, h.Bytes(), chain.HeaderBytesMax)
-	p2ptest.Fits(t, Protocol(), &MsgRollForward{Header: h, Tip: h.Tip()}, StateMustReply)
+	p2ptest.Fits(t, Protocol(), &MsgRollForward{Header: h, Tip: h.Tip()}, stateMustReply)
 }

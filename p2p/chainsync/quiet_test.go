@@ -40,13 +40,13 @@ func untilTimeout(t *testing.T, serve func(context.Context, p2p.Conn) error) (st
 // The server sees the same as from a client of an earlier release, which also resets the stream after an hour.
 func TestQuietHourIsReportedByNeitherSide(t *testing.T) {
 	state, reported := untilTimeout(t, func(ctx context.Context, c p2p.Conn) error { return Serve(ctx, c, newNode(chainUpTo(3)).follower()) })
-	require.Equal(t, StateMustReply, state)
+	require.Equal(t, stateMustReply, state)
 	require.Empty(t, reported)
 }
 
 func TestOtherTimeoutIsReported(t *testing.T) {
 	state, reported := untilTimeout(t, func(context.Context, p2p.Conn) error { return nil })
-	require.Equal(t, StateIntersect, state)
+	require.Equal(t, stateIntersect, state)
 	require.Len(t, reported, 1)
 }
 

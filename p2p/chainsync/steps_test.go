@@ -182,8 +182,8 @@ func TestDeepRollbackProvesNothing(t *testing.T) {
 func TestOnlyTheQuietHourIsExcused(t *testing.T) {
 	var reported []p2p.Violation
 	conn := excusingQuiet(p2p.Conn{Report: func(_ context.Context, v *p2p.Violation) { reported = append(reported, *v) }})
-	others := []p2p.Violation{{Kind: p2p.Invalid, State: StateMustReply}, {Kind: p2p.Timeout, State: StateCanAwait}}
-	for _, v := range append(others, p2p.Violation{Kind: p2p.Timeout, State: StateMustReply}) {
+	others := []p2p.Violation{{Kind: p2p.Invalid, State: stateMustReply}, {Kind: p2p.Timeout, State: stateCanAwait}}
+	for _, v := range append(others, p2p.Violation{Kind: p2p.Timeout, State: stateMustReply}) {
 		conn.Report(t.Context(), &v)
 	}
 	require.Equal(t, others, reported)

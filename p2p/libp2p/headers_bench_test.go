@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/chainsync"
+	"github.com/synodkit/synod/p2p/internal/measure"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/p2p/p2ptest"
 	"github.com/synodkit/synod/registry"
@@ -54,14 +55,14 @@ func BenchmarkHeaders(b *testing.B) {
 		require.NoError(b, err)
 		defer func() { _ = raw.Reset() }()
 		ours, one, pushed := ahead(b, ask()), oneByOne(b, ask()), pull(b, raw)
-		b.Run("peer=one", func(b *testing.B) { p2ptest.Beside(b, 10_000, ours, one) })
+		b.Run("peer=one", func(b *testing.B) { measure.Beside(b, 10_000, ours, one) })
 		for _, held := range []int{0, 50_000} {
 			heap := make([]*chain.Header, held)
 			for i := range heap {
 				heap[i], _ = chain.DecodeHeader(step.Header.Bytes())
 			}
-			b.Run(fmt.Sprintf("peer=raw/held=%d", held), func(b *testing.B) { p2ptest.Beside(b, 50_000, ours, func() { pushed() }) })
-			b.Run(fmt.Sprintf("peer=hashed/held=%d", held), func(b *testing.B) { p2ptest.Beside(b, 50_000, ours, func() { chain.HashOf(pushed()) }) })
+			b.Run(fmt.Sprintf("peer=raw/held=%d", held), func(b *testing.B) { measure.Beside(b, 50_000, ours, func() { pushed() }) })
+			b.Run(fmt.Sprintf("peer=hashed/held=%d", held), func(b *testing.B) { measure.Beside(b, 50_000, ours, func() { chain.HashOf(pushed()) }) })
 			runtime.KeepAlive(heap)
 		}
 	})

@@ -9,8 +9,8 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// SimultaneousWindow is how far apart two connections of one peer may have been opened to count as dialled at the same time.
-const SimultaneousWindow = 10 * time.Second
+// simultaneousWindow is how far apart two connections of one peer may have been opened to count as dialled at the same time.
+const simultaneousWindow = 10 * time.Second
 
 // origin is what decides between two connections to the same peer. Both sides see the same dialer, and ages that differ by less than a
 // round trip.
@@ -33,7 +33,7 @@ const (
 func (o origin) against(old origin) ruling {
 	age := o.opened.Sub(old.opened)
 	switch {
-	case o.dialer != old.dialer && age.Abs() <= SimultaneousWindow:
+	case o.dialer != old.dialer && age.Abs() <= simultaneousWindow:
 		if old.dialer < o.dialer {
 			return oldIsAsked
 		}

@@ -110,8 +110,8 @@ func TestRulings(t *testing.T) {
 	}{
 		{"A's stays, and has come last", "B", "A", time.Second, oldGoes},
 		{"A's stays if it lives", "A", "B", time.Second, oldIsAsked},
-		{"too far apart to be simultaneous", "A", "B", SimultaneousWindow + 1, oldGoes},
-		{"just not too far apart", "A", "B", SimultaneousWindow, oldIsAsked},
+		{"too far apart to be simultaneous", "A", "B", simultaneousWindow + 1, oldGoes},
+		{"just not too far apart", "A", "B", simultaneousWindow, oldIsAsked},
 		{"dialled again", "A", "A", time.Second, oldGoes},
 		{"dialled again at once", "B", "B", 0, oldGoes},
 		{"told of late", "A", "A", -time.Second, newGoes},

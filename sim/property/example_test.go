@@ -2,6 +2,7 @@ package property_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -59,4 +60,45 @@ func ExampleEachEvent() {
 	})
 	fmt.Println(r.Err)
 	// Output: property: each event one vote a round: {Round:1 For:8}: voted for 7 before, 0s after the start
+}
+
+// Never forbids a state. Sometimes counts the runs that reach one, which shows that a test has
+// exercised what it is meant to.
+func ExampleSometimes() {
+	r := sim.Run(1, func(ctx context.Context) error {
+		free := stm.NewVar(1)
+		property.Watch(ctx,
+			property.Never("overbooked", func(tx *stm.Tx) bool { return free.Get(tx) < 0 }),
+			property.Sometimes("sold out", func(tx *stm.Tx) bool { return free.Get(tx) == 0 }),
+		)
+		err := stm.Do(ctx, func(tx *stm.Tx) error {
+			free.Set(tx, free.Get(tx)-1)
+			return nil
+		})
+		return errors.Join(err, env.Sleep(ctx, time.Second))
+	})
+	fmt.Println(r.Err, r.Seen)
+	// Output:
+	// <nil> map[sold out:1]
+}
+
+// Every request needs its own reply within a second. The second one gets none.
+func ExampleAnswered() {
+	type message struct {
+		ID    int
+		Reply bool
+	}
+	r := sim.Run(1, func(ctx context.Context) error {
+		messages := property.Record[message](ctx)
+		isRequest := func(m message) bool { return !m.Reply }
+		answers := func(request, m message) bool { return m.Reply && m.ID == request.ID }
+		property.Watch(ctx, property.Answered("requests", messages, isRequest, answers, time.Second))
+		for _, m := range []message{{ID: 1}, {ID: 2}, {ID: 1, Reply: true}} {
+			messages.Tracer().Emit(ctx, m)
+		}
+		return env.Sleep(ctx, time.Minute)
+	})
+	fmt.Println(r.Err)
+	// Output:
+	// property: answered requests: {ID:2 Reply:false} has no answer within 1s, 1s after the start; waiting: main waits for time
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/property"
 	"github.com/synodkit/synod/sim/scenario"
+	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -38,4 +40,52 @@ func Example() {
 	var violated *property.Error
 	fmt.Println(errors.As(report.Err, &violated), violated.Property, "with crashes:", report.Faults["crash"])
 	// Output: true always it never forgets with crashes: 1
+}
+
+// A traitor runs the honest program, and its network changes what that program writes.
+func ExampleTraitor() {
+	for _, lie := range []scenario.Lie{
+		{Name: "alter", Chance: 1, Tell: scenario.Alter},
+		{Name: "repeat", Chance: 1, Tell: scenario.Repeat},
+		{Name: "withhold", Chance: 1, Tell: scenario.Withhold},
+	} {
+		report := sim.Run(1, func(ctx context.Context) error {
+			net := simnet.New(simnet.Config{})
+			faulty, err := net.Join(ctx, "faulty", simnet.NodeConfig{})
+			if err != nil {
+				return err
+			}
+			honest, err := net.Join(ctx, "honest", simnet.NodeConfig{})
+			if err != nil {
+				return err
+			}
+			if _, err := faulty.Connect(ctx, "honest"); err != nil {
+				return err
+			}
+			out, err := scenario.Traitor(ctx, faulty, lie).Open(ctx, "honest", "/votes/1")
+			if err != nil {
+				return err
+			}
+			if _, err := out.Write([]byte("yes")); err != nil {
+				return err
+			}
+			if err := out.CloseWrite(); err != nil {
+				return err
+			}
+			in, err := honest.Accept(ctx)
+			if err != nil {
+				return err
+			}
+			received, err := io.ReadAll(in.Stream)
+			fmt.Printf("%s: %q\n", lie.Name, received)
+			return err
+		})
+		if report.Err != nil {
+			fmt.Println(report.Err)
+		}
+	}
+	// Output:
+	// alter: "yds"
+	// repeat: "yesyes"
+	// withhold: ""
 }

@@ -2,9 +2,11 @@ package simdisk_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/store"
@@ -48,4 +50,35 @@ func Example() {
 	// found: 0 durable 1 written
 	// found: 0 durable 1 written 2 written
 	// <nil>
+}
+
+// Each fail point gives the disk one kind of fault. Here each strikes at every occasion.
+func Example_failPoints() {
+	writeAndRead := func(ctx context.Context) error {
+		s, err := simdisk.New(simdisk.Config{}).Open(ctx)
+		if err != nil {
+			return err
+		}
+		start, b := env.Now(ctx), new(store.Batch)
+		b.Put([]byte("key"), []byte("value"))
+		ticket, err := s.Apply(ctx, b, store.Durable)
+		if err != nil {
+			return err
+		}
+		if err := ticket.Wait(ctx); err != nil {
+			return err
+		}
+		if _, err := s.Get([]byte("key")); err != nil {
+			return err
+		}
+		return fmt.Errorf("done after %v", env.Now(ctx).Sub(start))
+	}
+	for _, point := range []string{simdisk.WriteFault, simdisk.ReadFault, simdisk.RotFault, simdisk.StallFault} {
+		fmt.Printf("%s: %v\n", point, sim.Run(1, writeAndRead, sim.Fail(point, errors.New("I/O error"), 1)).Err)
+	}
+	// Output:
+	// simdisk.write: store: failed: simdisk: write: I/O error
+	// simdisk.read: simdisk: read: I/O error
+	// simdisk.rot: store: failed: simdisk: corrupt: the value of "key" does not match its checksum
+	// simdisk.stall: done after 20s
 }

@@ -2,11 +2,14 @@ package simtest_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simtest"
+	"github.com/synodkit/synod/sim/walk"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -52,4 +55,30 @@ func ExampleReplay() {
 	r := simtest.Replay(new(testing.T), "1 0*1,0.2*1,0.1*2", lostUpdate(2, 0))
 	fmt.Println(r.Err)
 	// Output: lost update
+}
+
+// Options choose the seeds, the strategies that schedule the tasks, and the faults. This program
+// must survive a fail point that strikes at half of its occasions.
+func ExampleWalks() {
+	t := new(testing.B) // of the test function
+	retries := 0
+	upload := func(ctx context.Context) error {
+		for env.Fault(ctx, "upload") != nil {
+			retries++
+		}
+		return nil
+	}
+	twoUploads := func(ctx context.Context) error {
+		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			s.Go("other", upload)
+			return upload(ctx)
+		})
+	}
+	simtest.Check(t, twoUploads,
+		simtest.Runs(50), simtest.Seed(1000),
+		simtest.Walks(walk.Random(), walk.Weighted(), walk.Paced(), walk.POS(), walk.PCT(3)),
+		simtest.Fault("upload", errors.New("timeout"), 0.5),
+	)
+	fmt.Println("failed:", t.Failed(), "retried:", retries > 0)
+	// Output: failed: false retried: true
 }

@@ -235,3 +235,20 @@ func TestPanicInEqualLeavesTheirVarUsable(t *testing.T) {
 	require.ErrorAs(t, err, new(*registry.PanicError))
 	foreign.AtomicSet(theirs, 2)
 }
+
+// A slice cannot be compared with ==, so its mirror needs a function that detects a change.
+func ExampleMirrorFunc() {
+	ours, theirs := stm.NewVar[[]string](nil), foreign.NewVar[[]string](nil)
+	err := registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
+		if err := anacrolix.MirrorFunc(ctx, s, ours, theirs, anacrolix.ToSynod, slices.Equal); err != nil {
+			return err
+		}
+		foreign.AtomicSet(theirs, []string{"alice", "bob"})
+		return stm.Do(ctx, func(tx *stm.Tx) error {
+			tx.Check(len(ours.Get(tx)) == 2)
+			return nil
+		})
+	})
+	fmt.Println(ours.Load(context.Background()), err)
+	// Output: [alice bob] <nil>
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
@@ -128,4 +129,62 @@ func ExamplePump() {
 	// 0
 	// 1
 	// 2
+}
+
+// Always, as the last alternative, is the default case of a select. Guard builds its event anew for
+// each Sync, and Never switches an alternative off, as a nil channel does.
+func ExampleGuard() {
+	ctx, out, paused := context.Background(), make(chan string, 1), true
+	send := event.Guard(func(context.Context) event.Event[string] {
+		if paused {
+			return event.Never[string]()
+		}
+		return event.Wrap(event.ToChan(out, "hello"), func(struct{}) (string, error) { return "sent", nil })
+	})
+	try := event.Choose(send, event.Always("skipped"))
+	fmt.Println(event.Sync(ctx, try))
+	paused = false
+	fmt.Println(event.Sync(ctx, try))
+	fmt.Println(event.Sync(ctx, try)) // the channel is full
+	// Output:
+	// skipped <nil>
+	// sent <nil>
+	// skipped <nil>
+}
+
+// Nobody receives, so the send is given up at the deadline. Unlike After, At names an instant,
+// which stays the same however often a loop waits.
+func ExampleAt() {
+	r := sim.Run(1, func(ctx context.Context) error {
+		start, c := env.Now(ctx), event.NewChan[string]()
+		_, err := event.Sync(ctx, event.Choose(
+			event.Send(c, "anybody?"),
+			event.Wrap(event.At(start.Add(time.Minute)), func(at time.Time) (struct{}, error) {
+				return struct{}{}, fmt.Errorf("no receiver after %v", at.Sub(start))
+			}),
+		))
+		return err
+	})
+	fmt.Println(r.Err)
+	// Output: no receiver after 1m0s
+}
+
+// PumpInto gives a Go channel the overflow policy of a queue. This one drops what does not fit.
+func ExamplePumpInto() {
+	readings := make(chan int, 3)
+	readings <- 1
+	readings <- 2
+	readings <- 3
+	close(readings)
+	ctx, q := context.Background(), queue.FIFO(2, queue.DropNewest[int]())
+	err := registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+		event.PumpInto(s.Go, "pump", readings, q, func(v int) { fmt.Println("dropped", v) })
+		return nil
+	})
+	fmt.Println(err)
+	fmt.Println(prop.Recv(ctx, q))
+	// Output:
+	// dropped 3
+	// <nil>
+	// 1 <nil>
 }

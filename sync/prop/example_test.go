@@ -3,8 +3,10 @@ package prop_test
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/cell"
 	"github.com/synodkit/synod/sync/prop"
 	"github.com/synodkit/synod/sync/queue"
 )
@@ -121,4 +123,18 @@ func ExampleInLine() {
 	}
 	fmt.Println(prop.InLine(ctx, line, take(2)))
 	// Output: 1 <nil>
+}
+
+// Send uses a sink's own way of waiting if it has one, as a mailbox does. Otherwise it retries Put.
+func ExampleSender() {
+	ctx := context.Background()
+	mailbox := cell.NewMailbox(1, strings.ToLower, func(_, newer string) string { return newer })
+	for _, sink := range []prop.Sink[string]{mailbox, queue.FIFO(1, queue.Wait[string]())} {
+		_, own := sink.(prop.Sender[string])
+		_, err := prop.Send(ctx, sink, "hello")
+		fmt.Println(own, err)
+	}
+	// Output:
+	// true <nil>
+	// false <nil>
 }

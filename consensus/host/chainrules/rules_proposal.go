@@ -42,7 +42,7 @@ func Propose() rule.Rule[*State] {
 // Validate returns the rule "validate". It passes the application the view's first proposal that
 // has notarized ancestors and skips only nullified views.
 func Validate() rule.Rule[*State] {
-	return rule.For("validate", Proposed,
+	return rule.For("validate", leaderProposals,
 		func(tx *rule.Tx, s *State, b Block) bool {
 			return tx.Given("once", s.Candidate.Get(tx).View < b.View) &&
 				tx.Given("notarized ancestors", s.Path(tx, b) != nil) &&

@@ -70,8 +70,8 @@ func Notarized(tx *rule.Tx, s *State) (blocks []Block) {
 	return append(blocks, final)
 }
 
-// Proposed is a domain for rule.For: the leader's proposals in the current view.
-func Proposed(tx *rule.Tx, s *State) []Block {
+// leaderProposals is a domain for rule.For: the leader's proposals in the current view.
+func leaderProposals(tx *rule.Tx, s *State) []Block {
 	view := s.View.Get(tx)
 	return s.Proposals.By(tx, s.Leader(view), view)
 }

@@ -10,13 +10,10 @@ import (
 	"github.com/synodkit/synod/consensus/rule/explore"
 )
 
-// Run prints what is known to w, or deletes a conjunct: see explore.Assurance.
-func Run(ctx context.Context, w io.Writer, drop string) error { return known().Run(ctx, w, drop) }
-
 // Suite returns all checks of Raft: those of any log on the host, and the ones of this package.
 func Suite() assure.Suite {
-	s := assure.Suite{Protocol: raft.Protocol(), Rules: checkRules, MoreLatencies: Latencies(), MoreNetworks: assure.Simulations{}}
-	for name, run := range Networks() {
+	s := assure.Suite{Protocol: raft.Protocol(), Rules: checkRules, MoreLatencies: latencies(), MoreNetworks: assure.Simulations{}}
+	for name, run := range networks() {
 		s.MoreNetworks["fixed members: "+name] = run
 	}
 	return s

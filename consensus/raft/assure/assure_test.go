@@ -14,7 +14,7 @@ import (
 // Short: the first worlds, in which many conjuncts are killed. Long: everything.
 func TestMutants(t *testing.T) {
 	if long.On() {
-		require.NoError(t, Run(context.Background(), t.Output(), ""))
+		require.NoError(t, known().Run(context.Background(), t.Output(), ""))
 		return
 	}
 	a := known()
@@ -27,9 +27,9 @@ func TestMutants(t *testing.T) {
 
 func TestDrop(t *testing.T) {
 	for _, name := range []string{"§3.4 lead/votes of a majority", "§3.5 accept/the entry at prev is the same", "§3.3 newer term/term > currentTerm"} {
-		err := Run(context.Background(), io.Discard, name)
+		err := known().Run(context.Background(), io.Discard, name)
 		require.ErrorIs(t, err, explore.ErrNotAssured)
 		require.ErrorContains(t, err, name)
 	}
-	require.ErrorContains(t, Run(context.Background(), io.Discard, "no rule/at all"), "no conjunct")
+	require.ErrorContains(t, known().Run(context.Background(), io.Discard, "no rule/at all"), "no conjunct")
 }

@@ -1,10 +1,10 @@
 // Package assure says what is known of Raft, and how. It explores small worlds of its rules, walks large ones, deletes each conjunct of each guard in turn, and forgets
-// durable Vars in a crash ([Run]); it simulates clusters in trouble ([Networks]), and measures message delays ([Latencies]). [Suite] joins these to the checks
+// durable Vars in a crash; it simulates clusters in trouble, and measures message delays. [Suite] joins these to the checks
 // that package consensus/assure has for any log.
 //
 // # Concurrency
 //
-// [Run] searches on its caller's goroutine. It stops soon after ctx ends. Each simulation
+// Suite.Rules searches on its caller's goroutine. It stops soon after ctx ends. Each simulation
 // is a world of its own, so that several may run at once.
 //
 // # Errors

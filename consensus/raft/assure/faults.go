@@ -7,12 +7,12 @@ import (
 	"github.com/synodkit/synod/sim"
 )
 
-// Networks returns simulations of raft.FixedProtocol under faults, by name. "everything" draws its faults
+// networks returns simulations of raft.FixedProtocol under faults, by name. "everything" draws its faults
 // and its cluster size from the seed; each of the others has a fixed mix.
 //
 // A run fails if servers disagree, if reads and writes are not linearizable, if a connected majority
 // makes no progress, if a server exits, or if traffic or memory exceeds its bound.
-func Networks() map[string]func(seed uint64) *sim.Report {
+func networks() map[string]func(seed uint64) *sim.Report {
 	all := logcampaign.Networks(fixedCampaign(func(*host.Config) {}))
 	all["leases"] = fixedCampaign(func(c *host.Config) { c.Log.Lease = logcampaign.Lease }).
 		Fixed(3, campaign.Crashes|campaign.Partitions|campaign.Pauses|campaign.ClockSkew).Run

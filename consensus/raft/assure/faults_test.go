@@ -19,7 +19,7 @@ import (
 
 func TestFaults(t *testing.T) {
 	long.SkipUnlessWide(t)
-	for name, run := range Networks() {
+	for name, run := range networks() {
 		t.Run(name, func(t *testing.T) {
 			seeds := long.Seeds(5, 300)
 			if name == "everything" {

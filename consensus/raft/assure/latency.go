@@ -13,9 +13,9 @@ import (
 	"github.com/synodkit/synod/sim"
 )
 
-// Latencies are simulations in which each message takes one unit of time, by how many units commands and reads must take: to a majority and back, and no time
+// latencies are simulations in which each message takes one unit of time, by how many units commands and reads must take: to a majority and back, and no time
 // for a read with a lease. A run fails if one of them takes more or less.
-func Latencies() map[string]func(seed uint64) *sim.Report {
+func latencies() map[string]func(seed uint64) *sim.Report {
 	all := map[string]func(uint64) *sim.Report{}
 	for n := 3; n <= 7; n += 2 {
 		all[fmt.Sprintf("%d servers: 2 for a command, 2 for a read", n)] = latency(n, 0, 2)

@@ -13,7 +13,7 @@ import (
 )
 
 func TestLatencies(t *testing.T) {
-	for what, run := range Latencies() {
+	for what, run := range latencies() {
 		require.NoError(t, run(1).Err, what)
 	}
 }
@@ -48,7 +48,7 @@ func TestMembership(t *testing.T) {
 
 // Two runs of one seed are one run: nothing depends on the order of a map.
 func TestDeterministic(t *testing.T) {
-	run := Networks()["everything"]
+	run := networks()["everything"]
 	for seed := range uint64(5) {
 		require.Equal(t, run(seed).Hash, run(seed).Hash, "seed %d", seed)
 	}

@@ -137,3 +137,28 @@ func ExampleWithout() {
 	//     p2: state=2 prepared=0
 	//     p3: state=0 prepared=0
 }
+
+// A test of a known scenario chooses the steps itself, by words of their descriptions.
+func ExampleTell() {
+	story := explore.Tell(twoPhaseWorld())
+	fmt.Println(story.Step("p0", "TMCommit")) // nobody is prepared yet
+	fmt.Println(story.Step("p1", "RMPrepare"))
+	tx, parties := story.Processes()
+	fmt.Println(parties[1].state.Get(tx) == prepared)
+	// Output:
+	// false <nil>
+	// true <nil>
+	// true
+}
+
+// Conjuncts lists the named conditions of the guards, each of which Without can delete.
+func ExampleConjuncts() {
+	for _, c := range explore.Conjuncts(twoPhaseWorld(), 1000) {
+		if c.Rule == "RMPrepare" {
+			fmt.Println(c.Name)
+		}
+	}
+	// Output:
+	// resource
+	// working
+}

@@ -1,8 +1,10 @@
 package follow_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/consensus/rule/follow"
@@ -70,4 +72,19 @@ func Example() {
 	//     p0 pass is blocked by: has the token
 	//     p1 pass is blocked by: has the token
 	//     p2 pass is blocked by: has the token
+}
+
+// A program's log with one JSON object on each line is a trace too. Here the token skips station 1.
+func ExampleReadNDJSON() {
+	trace, err := follow.ReadNDJSON(strings.NewReader(`{"holder": 0}
+{"holder": -1}
+{"holder": 2}
+`))
+	if err == nil {
+		err = follow.Follow(ring(), trace, holder, 1)
+	}
+	if deviation, ok := errors.AsType[*follow.Deviation](err); ok {
+		fmt.Println("the rules do not allow line", deviation.At+1)
+	}
+	// Output: the rules do not allow line 3
 }

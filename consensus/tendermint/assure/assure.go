@@ -10,9 +10,6 @@ import (
 	"github.com/synodkit/synod/consensus/tendermint"
 )
 
-// Run prints what is known to w, or deletes a conjunct: see explore.Assurance.
-func Run(ctx context.Context, w io.Writer, drop string) error { return known().Run(ctx, w, drop) }
-
 // Suite returns all checks of Tendermint: the simulations of any protocol on the host, and the models of this package.
 func Suite() assure.Suite {
 	return assure.Suite{Protocol: tendermint.Protocol(), Delays: 3, Rules: checkRules}

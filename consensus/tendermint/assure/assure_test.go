@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 func TestMutants(t *testing.T) {
 	long.SkipUnlessWide(t)
 	if long.On() {
-		require.NoError(t, Run(context.Background(), t.Output(), ""))
+		require.NoError(t, known().Run(context.Background(), t.Output(), ""))
 		return
 	}
 	var worlds []rule.World[*tendermint.Machine]
@@ -40,9 +40,9 @@ func TestMutants(t *testing.T) {
 
 func TestDrop(t *testing.T) {
 	for _, name := range []string{"L36 polka/2f+1 PREVOTE(h,r,v)", "L49 decide/2f+1 PRECOMMIT(h,r',v)", "L10 start/step = waiting", "L22 new proposal/step = propose"} {
-		require.ErrorContains(t, Run(context.Background(), io.Discard, name), name)
+		require.ErrorContains(t, known().Run(context.Background(), io.Discard, name), name)
 	}
-	require.ErrorContains(t, Run(context.Background(), io.Discard, "no rule/at all"), "no conjunct")
+	require.ErrorContains(t, known().Run(context.Background(), io.Discard, "no rule/at all"), "no conjunct")
 }
 
 func TestForgottenInACrash(t *testing.T) {

@@ -1,10 +1,10 @@
 // Package assure says what is known of Tendermint, and how. It explores every state of small worlds of its rules, walks large ones, deletes each conjunct of each
-// guard in turn, and forgets each durable Var in a crash ([Run]); it simulates validators in trouble ([Networks]), and measures message delays ([Latencies]). The
+// guard in turn, and forgets each durable Var in a crash; it simulates validators in trouble, and measures message delays. The
 // simulations are those of package consensus/assure: see [Suite].
 //
 // # Concurrency
 //
-// [Run] searches on its caller's goroutine. It stops soon after ctx ends. Each simulation
+// Suite.Rules searches on its caller's goroutine. It stops soon after ctx ends. Each simulation
 // is a world of its own, so that several may run at once.
 //
 // # Errors

@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus/assure"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/scenario"
 	"github.com/synodkit/synod/store"
 )
@@ -39,7 +40,7 @@ func TestFaults(t *testing.T) {
 }
 
 func TestCampaign(t *testing.T) {
-	faults, err := scenario.Seeds(long.Seeds(long.Width(2, 20), 10_000), Networks()["operational faults"])
+	faults, err := scenario.Seeds(long.Seeds(long.Width(2, 20), 10_000), networks()["operational faults"])
 	require.NoError(t, err)
 	t.Log(faults)
 }
@@ -79,4 +80,16 @@ func TestFaultsFindALyingDisk(t *testing.T) {
 	lying := func(_ int, c *host.Config) { c.Store = liar{c.Store} }
 	finds(t, "crashes and partitions", lying, host.ErrDataLost)
 	finds(t, "crashes and partitions", lying, assure.ErrAccused, assure.ErrDisagreement)
+}
+
+// networks returns simulations of validators under faults, by name. "operational faults" draws its
+// faults and its cluster size from the seed; each of the others has a fixed mix.
+//
+// A run fails if two correct validators decide differently, if a connected quorum makes no progress,
+// if a correct validator is blamed or exits, or if traffic or memory exceeds its bound.
+func networks() map[string]func(seed uint64) *sim.Report {
+	all := Suite().Networks()
+	all["operational faults"], all["disks and all"], all["three with one key"] = all["everything"], all["twins and all"], all["two sides"]
+	delete(all, "everything")
+	return all
 }

@@ -19,14 +19,14 @@ import (
 )
 
 func TestLatencies(t *testing.T) {
-	for what, run := range Latencies() {
+	for what, run := range Suite().Latencies() {
 		require.NoError(t, run(1).Err, what)
 	}
 }
 
 // Two runs of one seed are one run: nothing depends on the order of a map.
 func TestDeterministic(t *testing.T) {
-	run := Networks()["disks and all"]
+	run := networks()["disks and all"]
 	require.Equal(t, run(7).Hash, run(7).Hash)
 }
 

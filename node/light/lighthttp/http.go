@@ -154,3 +154,6 @@ func (s Source) read(ctx context.Context, path string) ([]byte, error) {
 	}
 	return raw, nil
 }
+
+// A client finds this by a type assertion, so a changed signature would silently switch paging off.
+var _ light.PagedSource = Source{}

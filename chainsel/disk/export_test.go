@@ -1,0 +1,4 @@
+package disk
+
+// ChunkBytes shows the size of a part to the external tests.
+const ChunkBytes = chunkBytes
