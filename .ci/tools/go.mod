@@ -5,6 +5,7 @@ go 1.26.0
 tool (
 	github.com/rhysd/actionlint/cmd/actionlint
 	github.com/synodkit/synod/ci/tools/examples
+	github.com/synodkit/synod/ci/tools/exports
 	github.com/synodkit/synod/ci/tools/typecheck
 	golang.org/x/exp/cmd/apidiff
 	honnef.co/go/tools/cmd/staticcheck
