@@ -33,7 +33,7 @@ func Marshal(v any) ([]byte, error) {
 // Unmarshal decodes b into what v points to and accepts only what [Marshal] gives for the result: other forms of the same
 // value, bytes after the end, missing, unknown and doubled fields are refused. On an error *v is as before. Nothing of the
 // result aliases b. The caller bounds len(b); arrays and maps hold at most 65,536 elements, nested 16 deep. A null for a
-// pointer is nil: check it. Times are in UTC, except that an embedded time.Time has its stored offset as a fixed zone.
+// pointer is nil: check it. Times are in UTC, except that an embedded time.Time keeps its stored offset or zone.
 //
 // As the one exception, b may lack a field that a later release has added to a type that programs store, such as
 // light.Trust. Compare b with the result of Marshal if such a value is signed or hashed.

@@ -37,3 +37,25 @@ func TestUnmarshalGivesNoTimeTheLocalZone(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, raw, again, "hashes and signatures cover these bytes")
 }
+
+// officeTime stores the name of its zone, as a ledger does that needs a place's summer time.
+type officeTime struct{ time.Time }
+
+func (o officeTime) MarshalBinary() ([]byte, error) {
+	return []byte(o.Format(time.DateTime) + o.Location().String()), nil
+}
+
+func (o *officeTime) UnmarshalBinary(b []byte) (err error) {
+	clock, zone := b[:len(time.DateTime)], b[len(time.DateTime):]
+	o.Time, err = time.ParseInLocation(time.DateTime, string(clock), time.FixedZone(string(zone), 3600))
+	return err
+}
+
+func TestUnmarshalKeepsTheZoneThatATypeHasStored(t *testing.T) {
+	want := officeTime{time.Unix(1e9, 0).In(time.FixedZone("office", 3600))}
+	raw, err := chain.Marshal(want)
+	require.NoError(t, err)
+	var got officeTime
+	require.NoError(t, chain.Unmarshal(raw, &got))
+	require.Equal(t, want, got)
+}

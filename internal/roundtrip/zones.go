@@ -20,9 +20,10 @@ func DropLocalZone(v reflect.Value) error {
 }
 
 // withFixedOffset undoes the choice of time.Time.UnmarshalBinary, which takes the local zone, with its
-// summer time, on those machines where that has the stored offset.
+// summer time, on those machines where that has the stored offset. Any other zone stays, since a type with
+// a decoder of its own may have stored it.
 func withFixedOffset(t time.Time) time.Time {
-	if t.Location() == time.UTC {
+	if t.Location() != time.Local {
 		return t
 	}
 	_, offset := t.Zone()
