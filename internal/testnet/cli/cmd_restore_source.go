@@ -3,15 +3,19 @@ package cli
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
+	"time"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
@@ -82,7 +86,7 @@ func (o *restoreOptions) restorable(protocol string, n home.Node) (entry catalog
 func (o *restoreOptions) sourceProtocol(ctx context.Context, g chain.Genesis) (protocol string, err error) {
 	if o.node != "" {
 		err = withNode(o.node, func(n *api.Client) error {
-			status, err := folder.SameNetwork(ctx, n, o.home)
+			status, err := o.firstStatus(ctx, n)
 			if err != nil {
 				return err
 			}
@@ -103,6 +107,20 @@ func (o *restoreOptions) sourceProtocol(ctx context.Context, g chain.Genesis) (p
 		return "", fmt.Errorf("--from %s: %w", o.file, err)
 	}
 	return protocol, nil
+}
+
+// admissionWait is how long a restore repeats a refused connection. A NetworkPolicy may admit a new pod only
+// after some seconds. Repeating the job would not help, since that makes another pod.
+const admissionWait = 15 * time.Second
+
+// firstStatus returns the status of --node, which must be of this network.
+func (o *restoreOptions) firstStatus(ctx context.Context, n *api.Client) (api.Status, error) {
+	for deadline := env.Now(ctx).Add(admissionWait); ; {
+		status, err := folder.SameNetwork(ctx, n, o.home)
+		if !errors.Is(err, syscall.ECONNREFUSED) || !env.Now(ctx).Before(deadline) || env.Sleep(ctx, time.Second) != nil {
+			return status, err
+		}
+	}
 }
 
 // checkServesCheckpoints refuses a public port now, instead of after the wait for new blocks.
