@@ -55,9 +55,10 @@ func (o sendOptions) advise(err error) error {
 		return fmt.Errorf("nothing was sent: --%s %.80q belongs to a payment with another sender, action, arguments or genesis, whose transactions are %v",
 			o.nameFlag, taken.Name, taken.IDs)
 	}
+	if errors.Is(err, folder.ErrNodeBehind) { // an earlier command may have sent this payment, which is then pending
+		err = fmt.Errorf("%w; if that transaction is lost, first repeat its own command with --%s", err, o.againFlag)
+	}
 	switch {
-	case errors.Is(err, folder.ErrNodeBehind):
-		return fmt.Errorf("%w; if that transaction is lost, first repeat its own command with --%s", err, o.againFlag)
 	case !errors.Is(err, payment.ErrPending):
 		return err
 	case errors.Is(err, payment.ErrGap):

@@ -169,6 +169,13 @@ func TestNamedPaymentTakesNoNonceThatWentToAnotherNode(t *testing.T) {
 	})
 }
 
+// The error also says that nothing was sent, after which a user might pay under another name.
+func TestPendingPaymentAtANodeThatIsBehindKeepsItsName(t *testing.T) {
+	o := sendOptions{nameFlag: paymentFlag, againFlag: "again"}
+	err := o.advise(fmt.Errorf("%w: %w", payment.ErrPending, folder.ErrNodeBehind))
+	require.ErrorContains(t, err, "with --again; repeat the command with the same --payment-id")
+}
+
 func TestUnnamedPaymentDoesNotMergeWithANamedOne(t *testing.T) {
 	long.SkipUnlessWide(t)
 	u := newPayingUser(t, paymentLedger(t, 0), "50ms")
