@@ -16,7 +16,7 @@ import (
 // These paths are relative to the root of the repository.
 const (
 	File   = "internal/suites/upgrade/breaks.txt"
-	Manual = "docs/upgrading/README.md"
+	Manual = "CHANGELOG.md"
 )
 
 // Names begins the What of a line about removed names, as in "names metrics".
