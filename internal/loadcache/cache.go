@@ -125,6 +125,7 @@ func (c *Cache[K, V]) store(tx *stm.Tx, key K, v V, weight int) {
 			break
 		}
 		byKey.Delete(e.key)
+		s.byAge = s.byAge.Delete(seq) // Drop alone would keep the value reachable
 		s.weight -= e.weight
 	}
 	e := &entry[K, V]{key, v, s.byAge.Hi(), weight, now.Add(c.cfg.TTL)}
