@@ -22,7 +22,7 @@ func (d *distantTable) attempt(ctx context.Context, request wire.Request) (wire.
 	if request.Op == wire.Propose {
 		d.batches++
 		if err := env.Sleep(ctx, tableRoundTrip); err != nil {
-			return wire.Response{}, marked(err, ErrUnavailable, ErrUncertain)
+			return wire.Response{}, err
 		}
 	}
 	return d.crowdedTable.attempt(ctx, request)
@@ -60,11 +60,11 @@ func TestSessionsStartWhenProposalsOverlap(t *testing.T) {
 		for range 2 * sessionsPerSender {
 			w.NoError(second(s.submit(w.ctx, nil)))
 		}
-		w.Len(table.Records(), 2, "that of the first command, and the lone caller's")
+		w.Len(table.Records(), 1)
 
-		for range 2 { // the first is a lone caller, and the second leaves its batch to a task
-			w.ErrorIs(w.within(tableRoundTrip/10, func(ctx context.Context) error { return second(s.submit(ctx, nil)) }), ErrUncertain)
-		}
+		impatient, cancel := env.WithTimeout(w.ctx, tableRoundTrip/10)
+		defer cancel()
+		w.ErrorIs(second(s.submit(impatient, nil)), ErrUncertain)
 		began := env.Now(w.ctx)
 		w.NoError(second(s.submit(w.ctx, nil)))
 		w.Equal(tableRoundTrip, env.Now(w.ctx).Sub(began), "an abandoned batch must not hold up the next")

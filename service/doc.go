@@ -38,7 +38,7 @@
 // # Limits
 //
 // A command has at most Config.CommandBytes, and a result 8 MiB. A cluster has at most 64 members. It
-// remembers the 65,536 most recently used sessions. A client uses up to five sessions, or one per batch
+// remembers the 65,536 most recently used sessions. A client uses four sessions, or one per batch
 // under a Byzantine protocol. A retry that outlasts its session fails with [ErrSessionExpired] and is
 // not applied again. An idempotency key also lasts for Config.KeyRetention. A forgotten one counts as new.
 // Where the results of a batch exceed

@@ -100,7 +100,7 @@ func (g *group) newLogOrderer() *logOrderer {
 	return &logOrderer{
 		settings: g.settings, applier: g.applier, sender: g.sender, throttle: g.throttle, identity: g.identity, view: g.view,
 		links: g.links, quota: g.quota, fitness: g.fitness, runner: g.runner, prober: g.prober, barriers: g.barriers,
-		activator: g.activator, admission: g.admission, merger: newMerger(g.throttle),
+		activator: g.activator, admission: g.admission,
 		reign: stm.NewVar(reign{}).Label("service leader"), leaderWrites: gate.NewSemaphore(leaderWriteBytes),
 	}
 }

@@ -18,8 +18,8 @@ const (
 	// ClientBatchBytesMax leaves room for what an admitted batch adds.
 	ClientBatchBytesMax = BatchBytesMax - 32
 
-	// EnoughResultBytes ends a batch early. The client sends the other commands again.
-	EnoughResultBytes = 1 << 20
+	// enoughResultBytes ends a batch early. The client sends the other commands again.
+	enoughResultBytes = 1 << 20
 )
 
 // One of these begins a batch, which is stored in the log.
@@ -47,13 +47,7 @@ func (b Batch) Encode() []byte { return b.EncodeAfter(nil) }
 
 // EncodeAfter returns a copy of head with the batch's bytes after it.
 func (b Batch) EncodeAfter(head []byte) []byte {
-	return b.appendTo(append(make([]byte, 0, len(head)+b.BytesMax()), head...))
-}
-
-// BytesMax returns a bound on the size of the encoded batch.
-func (b Batch) BytesMax() int { return 80 + listBytes(b.Commands) }
-
-func (b Batch) appendTo(raw []byte) []byte {
+	raw := append(make([]byte, 0, len(head)+80+listBytes(b.Commands)), head...)
 	if b.Admitted {
 		raw = cbor.AppendUint(raw, admittedVersion)
 		raw = cbor.AppendUint(cbor.AppendUint(raw, uint64(b.Retention.For)), uint64(b.Retention.Keys))
@@ -65,14 +59,8 @@ func (b Batch) appendTo(raw []byte) []byte {
 }
 
 // DecodeBatch returns a batch whose commands are parts of raw.
-func DecodeBatch(raw []byte) (Batch, error) {
+func DecodeBatch(raw []byte) (b Batch, _ error) {
 	r := cbor.NewReader("batch", raw)
-	b := readBatch(&r)
-	return b, r.End()
-}
-
-func readBatch(r *cbor.Reader) (b Batch) {
-	size := len(r.Rest())
 	version := r.Uint(admittedVersion)
 	if version == admittedVersion {
 		b.Admitted = true
@@ -80,13 +68,13 @@ func readBatch(r *cbor.Reader) (b Batch) {
 	}
 	r.Fixed(b.Session[:])
 	b.Sequence, b.Keyed, b.Since = r.Uint(math.MaxUint64), r.Bool(), r.Uint(math.MaxUint64)
-	if b.Commands = readList(r, CommandBytesMax); version == 0 || len(b.Commands) == 0 || size > BatchBytesMax {
-		r.Fail(cbor.ErrEncoding, "version %d with %d commands in %d bytes", version, len(b.Commands), size)
+	if b.Commands = readList(&r, CommandBytesMax); version == 0 || len(b.Commands) == 0 || len(raw) > BatchBytesMax {
+		r.Fail(cbor.ErrEncoding, "version %d with %d commands in %d bytes", version, len(b.Commands), len(raw))
 	}
 	if !b.Keyed && b.Retention != (Retention{}) {
 		r.Fail(cbor.ErrEncoding, "a retention without a key")
 	}
-	return b
+	return b, r.End()
 }
 
 // Verdict says what became of a batch. The values are stored.
@@ -118,12 +106,6 @@ func DecodeOutcome(raw []byte) (Outcome, error) {
 	r := cbor.NewReader("outcome", raw)
 	o := Outcome{Verdict(r.Uint(uint64(KeysFull))), readList(&r, len(raw))}
 	return o, r.End()
-}
-
-// VerdictOf returns the verdict of an outcome that a Table has encoded. It does not allocate.
-func VerdictOf(raw []byte) Verdict {
-	r := cbor.NewReader("outcome", raw)
-	return Verdict(r.Uint(uint64(KeysFull)))
 }
 
 func listBytes(parts [][]byte) (n int) {
