@@ -37,8 +37,7 @@ type Batch struct {
 // Put sets a key; it copies both.
 func (b *Batch) Put(key, value []byte) {
 	if b.fits(key, len(value)) {
-		both := slices.Concat(key, value) // one allocation
-		b.ops = append(b.ops, Op{Key: slices.Clip(both[:len(key)]), Value: both[len(key):]})
+		b.ops = append(b.ops, Op{Key: slices.Clone(key), Value: append([]byte{}, value...)})
 	}
 }
 
