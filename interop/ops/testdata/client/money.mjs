@@ -39,7 +39,7 @@ test("a payment, a failure and a refusal", async () => {
 test("an id needs a journal, and a file journal outlasts its process", async () => {
   const To = "99".repeat(32);
   await assert.rejects(client.send(key, "send", { To, Amount: 5 }, { id: "order 17" }), { code: "invalid", message: /fileJournal/ });
-  const rivals = [fileJournal("journals/rivals"), fileJournal("journals/rivals")];
+  const rivals = [fileJournal(beside("journals/rivals")), fileJournal(beside("journals/rivals"))];
   const item = "synod/alice/id/order 17";
   for (const journal of rivals) assert.equal(await journal.getItem(item), null);
   await rivals[0].setItem(item, "first");
