@@ -91,7 +91,7 @@ func ExampleNewResponder() {
 			return fmt.Errorf("the first request is a %T", request)
 		}
 		fmt.Println("points offered:", len(find.Points))
-		if _, err := find.Next.IntersectNotFound(); err != nil {
+		if _, err := find.Next.IntersectNotFound(); err != nil { //linvet:ok this peer answers only one request
 			return err
 		}
 		return session.Flush() // no Recv follows that would do it
