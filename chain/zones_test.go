@@ -59,3 +59,18 @@ func TestUnmarshalKeepsTheZoneThatATypeHasStored(t *testing.T) {
 	require.NoError(t, chain.Unmarshal(raw, &got))
 	require.Equal(t, want, got)
 }
+
+// Many programs set time.Local to time.UTC, which has another encoding than an offset of zero.
+func TestUnmarshalKeepsUTCIfThatIsTheLocalZone(t *testing.T) {
+	defer func(local *time.Location) { time.Local = local }(time.Local)
+	time.Local = time.UTC
+	type stamp struct{ time.Time }
+	want := stamp{time.Unix(1e9, 0).UTC()}
+	raw, err := chain.Marshal(want)
+	require.NoError(t, err)
+	var got stamp
+	require.NoError(t, chain.Unmarshal(raw, &got))
+	again, err := chain.Marshal(got)
+	require.NoError(t, err)
+	require.Equal(t, raw, again)
+}

@@ -23,7 +23,7 @@ func DropLocalZone(v reflect.Value) error {
 // summer time, on those machines where that has the stored offset. Any other zone stays, since a type with
 // a decoder of its own may have stored it.
 func withFixedOffset(t time.Time) time.Time {
-	if t.Location() != time.Local {
+	if zone := t.Location(); zone != time.Local || zone == time.UTC { // a program may have set Local to UTC
 		return t
 	}
 	_, offset := t.Zone()
