@@ -54,6 +54,20 @@ func TestBrowserFormFromSchema(t *testing.T) {
 		return flags + " " + inputs[0].read();
 	}`).Str())
 
+	// It also reads durations, which have units.
+	require.Equal(t, "true 30s,true 30s", p.MustEval(`async () => {
+		const { inputsOf } = await import("/overview/wallet.js");
+		const network = { actions: [{ name: "rent", fields: [{ name: "for", example: "30s" }] }] };
+		return ["time.Duration", "*time.Duration"].map((type) => {
+			const types = {
+				"time.Duration": { kind: "int", bits: 64 }, "*time.Duration": { kind: "optional", elem: "time.Duration" },
+				rent: { kind: "struct", fields: [{ name: "For", type }] },
+			};
+			const { flags, inputs } = inputsOf({ network, ledger: { types, actions: [{ name: "rent", type: "rent" }] } }, "rent", []);
+			return flags + " " + inputs[0].read();
+		}).join();
+	}`).Str())
+
 	// On such a form, a repeat with another fee is the same payment, and an equal order with another ID is not.
 	require.Equal(t, "1 2", p.MustEval(`async () => {
 		const { send } = await import("/overview/send.js");

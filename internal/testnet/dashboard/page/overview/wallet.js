@@ -32,8 +32,8 @@ export function inputsOf({ ledger, network }, action, accounts) {
   const type = actions.find(({ name }) => name === action)?.type;
   const fields = type && types[type].fields; // An action with an encoding of its own has none.
   const flags = network.actions?.find(({ name }) => name === action)?.fields;
-  // Only the server can read a Go type's own text form.
-  if (!fields || (flags && fields.some((field) => field.own_text))) {
+  // Only the server can read a Go type's own text form, or the unit of a duration, without which 30 means nanoseconds.
+  if (!fields || (flags && fields.some((field) => field.own_text || /^\*?time\.Duration$/.test(field.type)))) {
     return { inputs: (flags ?? []).map((flag) => flagInput(flag, accounts)), flags: true };
   }
   const fee = flagInput({ name: "fee", help: "higher fees go first", kind: "number", default: String(ledger.default_fee) }, accounts);
