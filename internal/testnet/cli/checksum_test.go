@@ -31,8 +31,10 @@ type donor struct {
 	hex, checksummed string
 }
 
-func newDonor(t *testing.T) donor {
-	t.Parallel()
+// DonorMark makes a process of this test binary the donor's program.
+const DonorMark = "SYNOD_TEST_DONOR"
+
+func DonorApp() *app.App {
 	const gifts kvledger.Table[sign.PublicKey, uint64] = "gifts"
 	l := kvledger.App[donation]{
 		Name: "gifts", Rules: 1, Tables: []kvledger.Queryable{gifts},
@@ -54,8 +56,15 @@ func newDonor(t *testing.T) donor {
 	}.Spec()
 	l.AddressCodec = bech32address.Codec{}
 	a, err := app.New(l)
-	require.NoError(t, err)
-	u := &walletUser{T: t, app: a, dir: t.TempDir(), port: testport.Reserve(t, 2)}
+	if err != nil {
+		panic(err)
+	}
+	return a
+}
+
+func newDonor(t *testing.T) donor {
+	t.Parallel()
+	u := &walletUser{T: t, app: DonorApp(), dir: t.TempDir(), port: testport.Reserve(t, 2)}
 	u.ok(fmt.Sprint("init --out DIR/net --seed 1 --nodes 1 --consensus tendermint --slot 50ms --http-port PORT --p2p-port ", u.port+1))
 	var keys map[string]string
 	require.NoError(t, json.Unmarshal([]byte(u.ok("keys show bob --json --home DIR/net")), &keys))

@@ -46,7 +46,7 @@ func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) *drafter {
 	d.args = p.actionFlags(cmd, action)
 	d.wallet = func() (folder.Wallet, error) {
 		w := folder.OpenWallet(p.app, dir)
-		w.Typed = display.ForPeople(p.stdout)
+		w.Typed = display.IsTerminal(p.stdout) && isShellJob()
 		w.Decrypt = func(a home.Account) (sign.PrivateKey, error) { return source.decrypt(cmd.Context(), a) }
 		if ownFlagGiven(cmd.Flags(), versionFlag) {
 			if p.app.Earlier[version] == nil && p.app.Earlier[version-1] == nil { // the newest follows an earlier one

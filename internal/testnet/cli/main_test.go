@@ -18,6 +18,9 @@ func TestMain(m *testing.M) {
 	if kind := os.Getenv(cli.WalletMark); kind != "" {
 		os.Exit(cli.Report(kind, cli.RunWallet(context.Background(), kind, os.Args[1:]), os.Stderr))
 	}
+	if os.Getenv(cli.DonorMark) != "" {
+		cli.Main(cli.DonorApp())
+	}
 	if os.Getenv(childMark) != "" {
 		cli.Main(cointest.App())
 	}
