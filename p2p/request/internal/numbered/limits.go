@@ -15,6 +15,8 @@ type Kind struct {
 const (
 	callsMax = 256      // that are open on one stream
 	bytesMax = 64 << 20 // of their questions, with Kind.AnswerBytes for each; the largest call has 32 MiB
+
+	shortFramesMax = 2 // that follow a Question: its last Part, and a Cancel
 )
 
 // These limits are a server's own.

@@ -2,6 +2,7 @@ package numbered
 
 import (
 	"context"
+	"io"
 	"testing"
 	"time"
 
@@ -31,6 +32,33 @@ func TestClientThatExceedsTheBytesIsReported(t *testing.T) {
 		require.ErrorContains(t, p.reported[0], "33 open calls of 68157440 bytes, limits are 256 and 67108864")
 		require.Zero(t, p.reserved(ctx))
 	})
+}
+
+// A tap is told of none of these frames, so nothing else would limit their rate.
+func TestClientThatSendsMoreShortFramesThanItsQuestionsAllowIsReported(t *testing.T) {
+	for _, short := range []frame{{tag: tagCancel, number: 1}, {tag: tagPart, number: 1}} {
+		for _, c := range []struct{ questions, allowed int }{{0, 0}, {1, 2}, {callsMax + 1, 2 * callsMax}} {
+			onPipe(t, (*Endpoint).Serve, func(ctx context.Context, p *pipe) {
+				p.scope.Go("read", func(context.Context) error {
+					_, _ = io.Copy(io.Discard, p.stream) // until the reset
+					return nil
+				})
+				for range c.questions {
+					p.send(frame{tag: tagQuestion, number: 1})
+					require.NoError(t, env.Sleep(ctx, time.Second))
+				}
+				for range c.allowed {
+					p.send(short)
+				}
+				require.NoError(t, env.Sleep(ctx, time.Millisecond))
+				require.Empty(t, p.reported)
+				p.send(short)
+				require.NoError(t, env.Sleep(ctx, time.Millisecond))
+				require.Len(t, p.reported, 1)
+				require.ErrorContains(t, p.reported[0], "limit is 2 for each question")
+			})
+		}
+	}
 }
 
 // One question stays unfinished, and the answer to the other is not read.
