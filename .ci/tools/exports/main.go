@@ -5,7 +5,8 @@
 // in the folders examples and bench. Other tests are not. A name also has a reader
 // if the user of a name that has one may need it; see [graph.declare].
 //
-// Names are matched by their text, so a namesake can hide a name that nobody reads.
+// Names are matched by their text. So on a package's own page, a method or field that stands without
+// its type can still hide a name that nobody reads.
 package main
 
 import (
@@ -103,23 +104,32 @@ func unread(tree fs.FS) ([]string, error) {
 }
 
 var (
-	code = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`")
-	word = regexp.MustCompile(`\w+`)
+	code      = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`")
+	qualified = regexp.MustCompile(`\b([a-z]\w*)\.([A-Z]\w*)`)
+	word      = regexp.MustCompile(`\.?\w+`) // with its dot, a selector equals no name
 )
 
-// readPage records the names in a page's code. A name counts for the package that the page lies in,
-// and for every package that the page mentions, since prose often leaves the package out.
+// readPage records the names in a page's code. So that a namesake does not count, a name without its
+// package counts only in that package's folder, or on a line whose code names the package.
 func (g *graph) readPage(file, text string) {
-	inCode, mentioned := map[string]bool{}, map[string]bool{}
-	for _, w := range word.FindAllString(strings.Join(code.FindAllString(text, -1), " "), -1) {
-		inCode[w] = true
+	shown := map[name]bool{} // by the last element of the package's path
+	for _, m := range qualified.FindAllStringSubmatch(codeIn(text), -1) {
+		shown[name{m[1], m[2]}] = true
 	}
-	for _, w := range word.FindAllString(file+" "+text, -1) {
-		mentioned[w] = true
+	for line := range strings.Lines(text) {
+		words := word.FindAllString(codeIn(line), -1)
+		for _, pkg := range words {
+			for _, id := range words {
+				shown[name{pkg, id}] = true
+			}
+		}
 	}
+	words := word.FindAllString(codeIn(text), -1)
 	for _, n := range g.public {
-		if inCode[n.id] && mentioned[path.Base(n.dir)] {
+		if shown[name{path.Base(n.dir), n.id}] || n.dir == path.Dir(file) && slices.Contains(words, n.id) {
 			g.read = append(g.read, n)
 		}
 	}
 }
+
+func codeIn(text string) string { return strings.Join(code.FindAllString(text, -1), " ") }

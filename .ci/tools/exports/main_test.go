@@ -53,6 +53,10 @@ func Dim(*Lamp) { _ = Bulb{} }
 		{"a page", "docs/light.md", "Call `lamp.Dim`.", private},
 		{"the package's page", "lamp/README.md", "Call `Dim`.", private},
 		{"a page about something else", "docs/screen.md", "Call `Dim`.", all},
+		{"a line that names the package", "docs/light.md", "| `home/lamp` | `Dim` saves power |", private},
+		{"a namesake on a page about the package", "docs/light.md", "A `lamp` shines.\nA screen has `Dim`.", all},
+		{"a namesake in another package", "lamp/README.md", "Call `screen.Dim`.", all},
+		{"a namesake that is a method", "docs/light.md", "Unlike a `lamp`, it has `Screen.Dim`.", all},
 		{"prose", "docs/light.md", "Dim the lamp.", all},
 		{"the changelog", "CHANGELOG.md", "Added `lamp.Dim`.", all},
 		{"another package", "internal/room/room.go", "package room\n" + imports + "var _ = lamp.Dim", private},
@@ -67,5 +71,16 @@ func Dim(*Lamp) { _ = Bulb{} }
 		if err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, %v, want %v", c.name, got, err, c.want)
 		}
+	}
+}
+
+// Constants go with their type, but not with a predeclared one, which any signature may mention.
+func TestConstantOfAPredeclaredType(t *testing.T) {
+	got, err := unread(fstest.MapFS{
+		"lamp/lamp.go":   {Data: []byte("package lamp\nconst Watts int = 60\nfunc Dim(percent int) {}")},
+		"lamp/README.md": {Data: []byte("Call `Dim`.")},
+	})
+	if want := []string{"lamp.Watts"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
 }

@@ -152,7 +152,9 @@ func (g *graph) declare(dir string, decl ast.Decl) {
 			}
 		}
 		for _, id := range constants {
-			link(id, constants...)
+			if token.IsExported(id) { // not a predeclared type, which any signature may mention
+				link(id, constants...)
+			}
 		}
 	}
 }
