@@ -50,15 +50,6 @@ func WalkRounds[P any](ctx context.Context, w io.Writer, s host.Spec[P], o host.
 	return walkRounds(ctx, w, eraseSpec(s), o)
 }
 
-// World returns a protocol's rules together with a model of the host, for package explore. It
-// returns [ErrSpec] if the two do not fit.
-func World[P any](s host.Spec[P], m host.Model[P]) (rule.World[*Member[P]], error) {
-	w, err := newWorld(eraseSpec(s), eraseModel(m))
-	return rule.WrapWorld(w,
-		func(m *modelMember) *Member[P] { return typedMember[P](m) },
-		func(m *Member[P]) *modelMember { return m.untyped.(*modelMember) }), err
-}
-
 // Member is a correct member in a model: the state of its rules, and a model of its host.
 type Member[P any] struct {
 	State P

@@ -42,6 +42,31 @@ func Example() {
 	// Output: true always it never forgets with crashes: 1
 }
 
+// A fault of your own takes a database away three times, and brings it back each time.
+func ExampleDo() {
+	report := sim.Run(1, func(ctx context.Context) error {
+		down, repairs := stm.NewVar(false), stm.NewVar(0)
+		fail := func(ctx context.Context) error {
+			down.Store(ctx, true)
+			return nil
+		}
+		repair := func(ctx context.Context) error {
+			return stm.Do(ctx, func(tx *stm.Tx) error {
+				down.Set(tx, false)
+				repairs.Set(tx, repairs.Get(tx)+1)
+				return nil
+			})
+		}
+		outage := scenario.Fault{Name: "outage", Every: 10 * time.Second, For: time.Second, Max: 3}
+		return scenario.Scenario{
+			Faults: []scenario.Fault{scenario.Do(outage, fail, repair)},
+			Until:  func(tx *stm.Tx) bool { return repairs.Get(tx) == 3 && !down.Get(tx) },
+		}.Run(ctx)
+	})
+	fmt.Println(report.Err, "with outages:", report.Faults["outage"])
+	// Output: <nil> with outages: 3
+}
+
 // A traitor runs the honest program, and its network changes what that program writes.
 func ExampleTraitor() {
 	for _, lie := range []scenario.Lie{

@@ -88,6 +88,14 @@ func ExampleRace() {
 	// Output: answer <nil>
 }
 
+// Nobody sends, so the receiver gives up.
+func ExampleWithTimeout() {
+	answers := event.NewChan[string]()
+	_, err := event.WithTimeout(context.Background(), time.Millisecond, answers.Recv)
+	fmt.Println(err)
+	// Output: context deadline exceeded
+}
+
 func ExampleFirstN() {
 	ctx := context.Background()
 	_ = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
