@@ -28,17 +28,23 @@ func makeDir(dir string, sync func(dir string) error) error {
 
 // SyncDir puts the names in a directory on disk, where the system can do that.
 func SyncDir(dir string) error {
-	if runtime.GOOS == "windows" {
+	if err := requireSync(dir); !cannotSync(err) {
+		return err
+	}
+	return nil
+}
+
+// requireSync is SyncDir for the record of a key, a vote or a payment, whose writer must learn that a
+// power loss could undo it.
+func requireSync(dir string) error {
+	if runtime.GOOS == "windows" { // it can sync no directory
 		return nil
 	}
 	d, err := os.Open(dir)
-	if err == nil {
-		err = errors.Join(d.Sync(), d.Close())
+	if err != nil {
+		return err
 	}
-	if cannotSync(err) {
-		return nil
-	}
-	return err
+	return errors.Join(d.Sync(), d.Close())
 }
 
 // cannotSync tells a directory that allows no sync from a failure of the disk. Some network file systems

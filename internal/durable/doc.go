@@ -4,5 +4,6 @@
 // After an error or a crash, the name holds the earlier content or all of the new one. A crash may leave a
 // temporary file beside it.
 //
-// Some systems cannot sync a directory. That is no error, so a power loss there can lose a new name.
+// Some directories cannot be synced, so a power loss there can lose a new name. [Create], [Replace] and
+// [Update] report that, except on Windows. The other functions do not.
 package durable

@@ -118,3 +118,18 @@ func TestOnlyAMissingKindOfSyncIsIgnored(t *testing.T) {
 		require.Equal(t, ignored, cannotSync(&fs.PathError{Op: "sync", Err: errno}), errno)
 	}
 }
+
+// Whoever records a key, a vote or a payment must learn that a power loss could undo it.
+func TestOnlyAStreamSucceedsInADirectoryThatCannotBeSynced(t *testing.T) {
+	if os.Geteuid() <= 0 {
+		t.Skip("root may read every directory, and Windows syncs none")
+	}
+	dir := t.TempDir()
+	require.NoError(t, os.Chmod(dir, 0o300))
+	defer os.Chmod(dir, 0o700)
+	require.ErrorIs(t, Create(filepath.Join(dir, "key"), nil, 0o600), fs.ErrPermission)
+	require.ErrorIs(t, Replace(filepath.Join(dir, "payment"), nil, 0o600), fs.ErrPermission)
+	require.ErrorIs(t, Update(filepath.Join(dir, "generation"), nil), fs.ErrPermission)
+	require.NoError(t, Stream(filepath.Join(dir, "backup"), 0o600, writing(nil)))
+	require.NoError(t, MakeDir(filepath.Join(dir, "backups")))
+}

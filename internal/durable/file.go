@@ -15,17 +15,18 @@ const TempPrefix = ".new-"
 // Create writes a new file. If path exists, it stays as it is, and the error matches [fs.ErrExist].
 // The file system must have hard links.
 func Create(path string, content []byte, mode fs.FileMode) error {
-	return throughTemp(path, mode, writing(content), link)
+	return throughTemp(path, mode, writing(content), link, requireSync)
 }
 
 // Replace writes a file, whether or not it exists. Of several concurrent calls, one wins.
 func Replace(path string, content []byte, mode fs.FileMode) error {
-	return Stream(path, mode, writing(content))
+	return throughTemp(path, mode, writing(content), os.Rename, requireSync)
 }
 
 // Stream is Replace for content that write produces. If write fails, nothing is replaced.
+// It syncs the directory as [SyncDir] does, since a backup or an export may go to any file system.
 func Stream(path string, mode fs.FileMode, write func(*os.File) error) error {
-	return throughTemp(path, mode, write, os.Rename)
+	return throughTemp(path, mode, write, os.Rename, SyncDir)
 }
 
 // Update is Replace for a file that a single writer replaces all the time. Its temporary file has a fixed
@@ -35,7 +36,7 @@ func Update(path string, content []byte) error {
 	if err != nil {
 		return err
 	}
-	return finish(f, path, writing(content), os.Rename)
+	return finish(f, path, writing(content), os.Rename, requireSync)
 }
 
 func writing(content []byte) func(*os.File) error {
@@ -45,7 +46,7 @@ func writing(content []byte) func(*os.File) error {
 	}
 }
 
-func throughTemp(path string, mode fs.FileMode, write func(*os.File) error, name func(temp, path string) error) error {
+func throughTemp(path string, mode fs.FileMode, write func(*os.File) error, name func(temp, path string) error, sync func(dir string) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), TempPrefix+"*")
 	if err != nil {
 		return err
@@ -56,11 +57,11 @@ func throughTemp(path string, mode fs.FileMode, write func(*os.File) error, name
 			return err
 		}
 		return f.Chmod(mode)
-	}, name)
+	}, name, sync)
 }
 
 // finish writes and closes a temporary file, and gives it its name.
-func finish(f *os.File, path string, write func(*os.File) error, name func(temp, path string) error) error {
+func finish(f *os.File, path string, write func(*os.File) error, name func(temp, path string) error, sync func(dir string) error) error {
 	err := write(f)
 	if err == nil {
 		err = f.Sync()
@@ -71,7 +72,7 @@ func finish(f *os.File, path string, write func(*os.File) error, name func(temp,
 	if err := name(f.Name(), path); err != nil {
 		return err
 	}
-	return SyncDir(filepath.Dir(path))
+	return sync(filepath.Dir(path))
 }
 
 // link names a file without replacing another, which a rename would do.
