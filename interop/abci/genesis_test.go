@@ -40,6 +40,7 @@ func TestSDKGenesisEqualsCometBFTs(t *testing.T) {
 	for cause, file := range map[string]string{
 		"also has":     strings.Replace(sdk, `"chain_id"`, `"consensus_params":{},"chain_id"`, 1),
 		"app_hash":     strings.Replace(sdk, "utA=", "?", 1),
+		"line 3: ":     strings.Replace(sdk, `"power":"5"`, `"power":"5",`, 1),
 		"genesis_time": "null",
 	} {
 		require.ErrorContains(t, errorOf(blocks.ParseGenesis([]byte(file))), cause)

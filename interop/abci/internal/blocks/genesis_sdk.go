@@ -1,7 +1,9 @@
 package blocks
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/big"
 
@@ -15,6 +17,9 @@ import (
 func cometGenesis(raw []byte) (rest, appState []byte, err error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(raw, &fields); err != nil {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok { // a genesis may have millions of lines
+			err = fmt.Errorf("line %d: %w", 1+bytes.Count(raw[:max(syntax.Offset-1, 0)], []byte("\n")), err)
+		}
 		return nil, nil, err
 	}
 	var height json.Number
