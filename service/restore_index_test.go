@@ -2,6 +2,7 @@ package service
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -115,6 +116,28 @@ func TestRestoredClusterRunsNoCommandAtTheTimeOfItsBackup(t *testing.T) {
 		began := stampOf(env.Now(w.ctx))
 		w.Equal(2, w.add(m.Client, 1))
 		w.Greater(m.status().Commands, began/1000-2e6)
+	})
+}
+
+// Format 1 has no agreed time, so no command could run in it.
+func TestOneFounderCannotHoldARestoredClusterInFormat1(t *testing.T) {
+	everyByzantine(t, func(w *world) {
+		w.program = jobs1(level{format: plainFormat})
+		old := w.sole()
+		held := w.token(old)
+		backup := old.backup()
+
+		w.config.Cluster, w.program = "restored", jobs1(atVersion(0))
+		members := w.founders()
+		members[0].program = old.program
+		for _, m := range members {
+			m.config.Restore = bytes.NewReader(backup)
+		}
+		members[0].doomed = true // it stands in for a liar, and stops at the activation
+		w.startWith(members, members...)
+		client := clientOf[job1](members[1])
+		w.NoError(w.within(20*time.Second, func(ctx context.Context) error { return second(client.Propose(ctx, job1{})) }))
+		w.Greater(send(w, client, job1{}).Index, held+restoreSkip)
 	})
 }
 
