@@ -5,14 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/store"
 )
+
+const generationKind health.Kind = "generation_file"
 
 // storeGuard keeps a validator from voting with an older copy of its store, and begins a new era.
 type storeGuard struct {
@@ -60,6 +66,21 @@ func (g *storeGuard) open(ctx context.Context) (*process.Guard, error) {
 func (g *storeGuard) mayVote(ctx context.Context) bool {
 	s, key := g.view.Load(ctx), g.config.Key.Public()
 	return max(s.Last.Power(key), s.Validators.Power(key), s.Next.Power(key)) > 0
+}
+
+// checkFile returns a warning if the directory of Config.GenerationFile cannot be written. A full node would
+// otherwise learn that only by stopping, when its key has power and the chain may need it.
+func (g *storeGuard) checkFile() health.Condition {
+	probe, err := os.CreateTemp(filepath.Dir(g.config.GenerationFile), durable.TempPrefix+"*")
+	if err == nil {
+		_, _ = probe.Close(), os.Remove(probe.Name()) // an empty file that stays behind does no harm
+		return health.Condition{}
+	}
+	return health.Condition{
+		Kind: generationKind, Warning: true,
+		Cause:  fmt.Sprintf("the node cannot write its generation file, so it will stop two minutes after its key gets power: %v", err),
+		Remedy: "make that directory writable, or name another file with GenerationFile (--generation-file); then restart the node",
+	}
 }
 
 // beginEra moves the store into Config.Era. It reports whether the generation file has yet to learn of

@@ -106,3 +106,27 @@ func TestOnlyAValidatorNeedsAWritableGenerationFile(t *testing.T) {
 	require.NoError(t, os.Remove(obstacle))
 	c.startOn(0, serveApp(t, &journal{}), validator.config.Store).reach(1)
 }
+
+func TestAFullNodeWarnsOfAnUnwritableGenerationFile(t *testing.T) {
+	t.Parallel()
+	for _, writable := range []bool{true, false} {
+		c := newCluster(t, tendermint.Protocol(), 1)
+		dir := t.TempDir()
+		c.base.GenerationFile = filepath.Join(dir, "generation")
+		node, err := New(c.config(1, serveApp(t, &journal{}), store.NewMemory()))
+		require.NoError(t, err)
+		if !writable {
+			require.NoError(t, os.Remove(dir)) // permissions would not stop root
+		}
+		n := c.run(node)
+		n.reach(0)
+		warning, err := stm.Query(t.Context(), func(tx *stm.Tx) health.Condition {
+			c, _ := n.Health().Get(tx, generationKind)
+			return c
+		})
+		require.NoError(t, err)
+		require.Equal(t, !writable, warning.Warning)
+		left, _ := os.ReadDir(dir)
+		require.Empty(t, left)
+	}
+}

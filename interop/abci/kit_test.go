@@ -131,12 +131,17 @@ func (c *cluster) start(i int, app comet.Application) *testNode {
 func (c *cluster) startOn(i int, app string, st store.Store) *testNode {
 	node, err := New(c.config(i, app, st))
 	require.NoError(c, err)
+	return c.run(node)
+}
+
+func (c *cluster) run(node *Node) *testNode {
 	n, server := &testNode{Node: node, t: c.TB, ended: stm.NewVar[error](nil)}, httptest.NewServer(node.Handler())
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { set(ctx, n.ended, node.Run(ctx)) })
 	n.stop = func() { cancel(); running.Wait(); server.Close() }
 	c.Cleanup(n.stop)
+	var err error
 	n.rpc, err = rpcclient.New(server.URL)
 	require.NoError(c, err)
 	return n
