@@ -71,15 +71,17 @@ func (g *storeGuard) mayVote(ctx context.Context) bool {
 // checkFile returns a warning if the directory of Config.GenerationFile cannot be written. A full node would
 // otherwise learn that only by stopping, when its key has power and the chain may need it.
 func (g *storeGuard) checkFile() health.Condition {
-	probe, err := os.CreateTemp(filepath.Dir(g.config.GenerationFile), durable.TempPrefix+"*")
+	dir, name := filepath.Split(g.config.GenerationFile)
+	probe := filepath.Join(dir, durable.TempPrefix+name)
+	err := durable.Update(probe, nil) // as the guard writes, which also needs a directory that can be synced
+	_ = os.Remove(probe)              // an empty file that stays behind does no harm
 	if err == nil {
-		_, _ = probe.Close(), os.Remove(probe.Name()) // an empty file that stays behind does no harm
 		return health.Condition{}
 	}
 	return health.Condition{
 		Kind: generationKind, Warning: true,
 		Cause:  fmt.Sprintf("the node cannot write its generation file, so it will stop two minutes after its key gets power: %v", err),
-		Remedy: "make that directory writable, or name another file with GenerationFile (--generation-file); then restart the node",
+		Remedy: "make that directory readable and writable, or name another file with GenerationFile (--generation-file); then restart the node",
 	}
 }
 

@@ -130,3 +130,14 @@ func TestAFullNodeWarnsOfAnUnwritableGenerationFile(t *testing.T) {
 		require.Empty(t, left)
 	}
 }
+
+func TestAFullNodeWarnsOfADirectoryThatCannotBeSynced(t *testing.T) {
+	if os.Geteuid() <= 0 {
+		t.Skip("root may read every directory, and Windows syncs none")
+	}
+	dir := t.TempDir()
+	require.NoError(t, os.Chmod(dir, 0o300))
+	defer os.Chmod(dir, 0o700)
+	g := storeGuard{config: &Config{GenerationFile: filepath.Join(dir, "generation")}}
+	require.True(t, g.checkFile().Warning)
+}
