@@ -1,6 +1,7 @@
 package abci
 
 import (
+	"fmt"
 	"regexp"
 	"testing"
 	"time"
@@ -46,16 +47,25 @@ func TestAChainWithoutEmptyBlocksNamesAStoppedValidator(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, tendermint.Protocol(), 4)
 	c.base.EmptyInterval = time.Hour
-	var nodes []*testNode
-	for i := range 4 {
-		nodes = append(nodes, c.start(i, kvstore.NewInMemoryApplication()))
+	var first *testNode
+	for i := range 3 {
+		first = c.start(i, kvstore.NewInMemoryApplication())
 	}
+	first.reach(1)
+	last := c.start(3, kvstore.NewInMemoryApplication())
+
+	// The last validator has missed the first block, and only a transaction gives it another turn.
 	ctx, cancel := env.WithTimeout(t.Context(), 2*time.Minute) // against a hang
 	defer cancel()
-	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
-		tx.Check(nodes[0].Participation(tx).Weight(health.PresenceActive) == 40)
-		return nil
-	}))
-	nodes[3].stop()
-	nodes[0].awaitCondition(health.AbsentValidators, validatorName(consensus.ID(update(3, 0).PubKeyBytes))+", with weight 10 of 40")
+	for i := 0; ; i++ {
+		seen, err := stm.Query(ctx, first.Participation)
+		require.NoError(t, err)
+		if seen.Weight(health.PresenceActive) == 40 {
+			break
+		}
+		first.include(fmt.Sprint("turn=", i))
+		require.NoError(t, env.Sleep(ctx, 200*time.Millisecond), "got %v", seen)
+	}
+	last.stop()
+	first.awaitCondition(health.AbsentValidators, validatorName(consensus.ID(update(3, 0).PubKeyBytes))+", with weight 10 of 40")
 }
