@@ -42,8 +42,8 @@ func (w wallet) process(ctx context.Context, n giftNetwork, url string, fee int)
 
 func wallets(t *testing.T) []wallet {
 	all := []wallet{{"command", "alice", os.Args[:1]}, {"Go", "bob", os.Args[:1]}}
-	if exec.CommandContext(t.Context(), "node", "-e", "process.exit(+(parseInt(process.versions.node) < 20))").Run() != nil {
-		t.Run("JavaScript", func(t *testing.T) { t.Skip("needs Node 20") })
+	if exec.CommandContext(t.Context(), "node", "-e", "process.exit(+(parseInt(process.versions.node) < 26))").Run() != nil {
+		t.Run("JavaScript", func(t *testing.T) { t.Skip("needs Node.js 26") })
 		return all
 	}
 	return append(all, wallet{"JavaScript", "carol", []string{"node", writeScript(t)}})

@@ -3,9 +3,9 @@
 import { need } from "./errors.js";
 
 /** @param {Uint8Array} bytes */
-export const toHex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+export const toHex = (bytes) => bytes.toHex();
 /** @param {string} hex */
-export const fromHex = (hex) => Uint8Array.from(hex.match(/../g) ?? [], (pair) => parseInt(pair, 16));
+export const fromHex = (hex) => Uint8Array.fromHex(hex);
 /** @param {bigint | number} n @param {number} bytes */
 export const bigEndian = (n, bytes) => n.toString(16).padStart(2 * bytes, "0");
 /** @param {string} hex */

@@ -19,14 +19,8 @@ export function checkedInteger(value, path, kind = "uint", bits = 64) {
  * @param {string} text @param {(digits: string) => unknown} large @returns {any}
  */
 export function parseJSON(text, large = BigInt) {
-  // Node 20 shows a reviver no source text, so each number is replaced by its index in this list.
-  /** @type {unknown[]} */
-  const numbers = [];
-  const indexed = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) => {
-    if (token.startsWith('"')) return token;
-    const number = JSON.parse(token);
-    numbers.push(Number.isSafeInteger(number) || /[.eE]/.test(token) ? number : large(token));
-    return String(numbers.length - 1);
+  return JSON.parse(text, (_, value, { source = "" }) => {
+    const inexact = /^-?\d+$/.test(source) && !Number.isSafeInteger(value);
+    return inexact ? large(source) : value;
   });
-  return JSON.parse(indexed, (_, value) => typeof value === "number" ? numbers[value] : value);
 }

@@ -1,8 +1,12 @@
+/** @param {Uint8Array} bytes */
+export declare const toHex: (bytes: Uint8Array) => string;
+/** @param {string} hex */
+export declare const fromHex: (hex: string) => Uint8Array<ArrayBuffer>;
+/** @param {bigint | number} n @param {number} bytes */
+export declare const bigEndian: (n: bigint | number, bytes: number) => string;
+/** @param {string} hex */
+export declare const sha256: (hex: string) => Promise<string>;
 /** @param {unknown} value */
-export function utf8(value: unknown, path?: string): string;
+export declare function utf8(value: unknown, path?: string): string;
 /** @param {unknown} value @param {string} path @param {number} [length] */
-export function checkedBytes(value: unknown, path: string, length?: number): string;
-export function toHex(bytes: Uint8Array): string;
-export function fromHex(hex: string): Uint8Array<ArrayBuffer>;
-export function bigEndian(n: bigint | number, bytes: number): string;
-export function sha256(hex: string): Promise<string>;
+export declare function checkedBytes(value: unknown, path: string, length?: number): string;

@@ -1,40 +1,40 @@
+export declare const Major: {
+    uint: number;
+    negative: number;
+    bytes: number;
+    text: number;
+    array: number;
+    map: number;
+    tag: number;
+};
+export declare const Simple: {
+    false: string;
+    true: string;
+    null: string;
+};
 /** Returns the shortest header of a CBOR item. @param {number} major @param {bigint | number} n */
-export function header(major: number, n: bigint | number): string;
+export declare function header(major: number, n: bigint | number): string;
+/** @param {string} hex */
+export declare const cborString: (hex: string, major?: number) => string;
+/** @param {string[]} items */
+export declare const cborArray: (items: string[]) => string;
+/** @param {string[][]} pairs */
+export declare const cborMap: (pairs: string[][]) => string;
 /** @param {bigint} n */
-export function cborInteger(n: bigint): string;
+export declare function cborInteger(n: bigint): string;
 /** @param {number} x */
-export function cborFloat(x: number): string;
+export declare function cborFloat(x: number): string;
 /** @param {string} hex The two, four or eight bytes of a float. */
-export function readFloat(hex: string): number;
+export declare function readFloat(hex: string): number;
 /**
  * Splits the first CBOR item of hex into its header's number n, a string's payload, and its children.
  * @param {string} hex
  * @returns {{major: number, n: bigint, payload: string, children: string[], encoded: string}}
  */
-export function readItem(hex: string): {
+export declare function readItem(hex: string): {
     major: number;
     n: bigint;
     payload: string;
     children: string[];
     encoded: string;
 };
-export namespace Major {
-    let uint: number;
-    let negative: number;
-    let bytes: number;
-    let text: number;
-    let array: number;
-    let map: number;
-    let tag: number;
-}
-export namespace Simple {
-    let _false: string;
-    export { _false as false };
-    let _true: string;
-    export { _true as true };
-    let _null: string;
-    export { _null as null };
-}
-export function cborString(hex: string, major?: number): string;
-export function cborArray(items: string[]): string;
-export function cborMap(pairs: string[][]): string;

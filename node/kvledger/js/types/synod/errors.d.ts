@@ -1,8 +1,10 @@
-/** @param {unknown} condition @param {string} message @returns {asserts condition} */
-export function need(condition: unknown, message: string): asserts condition;
+import type { Outcome } from "./types.js";
 /** @import { Outcome } from "./types.js" */
 /** After the code "pending", a payment may have run or may still run. The README lists all codes. */
-export class SynodError extends Error {
+export declare class SynodError extends Error {
+    code: "failed" | "gap" | "invalid" | "pending" | "refused" | "unavailable";
+    status: number | undefined;
+    outcome: Outcome | undefined;
     /**
      * @param {"invalid" | "refused" | "failed" | "pending" | "gap" | "unavailable"} code
      * @param {string} message
@@ -13,8 +15,6 @@ export class SynodError extends Error {
         status?: number;
         outcome?: Outcome;
     });
-    code: "invalid" | "refused" | "failed" | "pending" | "gap" | "unavailable";
-    status: number | undefined;
-    outcome: Outcome | undefined;
 }
-import type { Outcome } from "./types.js";
+/** @param {unknown} condition @param {string} message @returns {asserts condition} */
+export declare function need(condition: unknown, message: string): asserts condition;

@@ -1,12 +1,12 @@
+import type { Block } from "./types.js";
+import type { Connection } from "./connection.js";
 /**
  * Yields each final block from a height on. prev and prevTime are those of the block before, if they are known.
  * @param {Connection} node @param {number} from @param {{prev?: string, prevTime?: string, signal?: AbortSignal}} options
  * @returns {AsyncGenerator<Block, void>}
  */
-export function follow(node: Connection, from: number, { prev, prevTime, signal }: {
+export declare function follow(node: Connection, from: number, { prev, prevTime, signal }: {
     prev?: string;
     prevTime?: string;
     signal?: AbortSignal;
 }): AsyncGenerator<Block, void>;
-import type { Connection } from "./connection.js";
-import type { Block } from "./types.js";

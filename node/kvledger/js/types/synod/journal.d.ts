@@ -1,19 +1,21 @@
+import type { Journal } from "./types.js";
+/** @type {Journal} */
+export declare const memoryJournal: Journal;
 /** @param {Journal} journal @param {string} name @param {object} entry */
-export function writeEntry(journal: Journal, name: string, entry: object): Promise<void>;
+export declare function writeEntry(journal: Journal, name: string, entry: object): Promise<void>;
 /**
  * Returns a payment's entry, or null if there is none. It refuses damage, since a payment with a wrong nonce,
  * expiry or hash could be made again.
  * @param {Journal} journal @param {string} name
  */
-export function readEntry(journal: Journal, name: string): Promise<any>;
-/** @type {Journal} */
-export const memoryJournal: Journal;
+export declare function readEntry(journal: Journal, name: string): Promise<any>;
 /** The nonces of one account in a journal: which are spent, and which payments hold the others. */
-export class Nonces {
-    /** @param {Journal} journal @param {string} account The prefix of its items. */
-    constructor(journal: Journal, account: string);
+export declare class Nonces {
+    #private;
     journal: Journal;
     account: string;
+    /** @param {Journal} journal @param {string} account The prefix of its items. */
+    constructor(journal: Journal, account: string);
     /** Returns the nonce below which final blocks have spent all. */
     floor(): Promise<number>;
     /** @param {number} nonce */
@@ -31,6 +33,4 @@ export class Nonces {
         tx: string;
         hashes: string[];
     }[]>;
-    #private;
 }
-import type { Journal } from "./types.js";

@@ -3,4 +3,4 @@
  * @template T @param {string} name @param {AbortSignal | undefined} signal @param {() => Promise<T>} task
  * @returns {Promise<T>}
  */
-export function locked<T>(name: string, signal: AbortSignal | undefined, task: () => Promise<T>): Promise<T>;
+export declare function locked<T>(name: string, signal: AbortSignal | undefined, task: () => Promise<T>): Promise<T>;

@@ -1,13 +1,23 @@
+import type { Args, Journal, Key, Outcome, Schema, SendOptions } from "./types.js";
+import type { Connection } from "./connection.js";
+import { SynodError } from "./errors.js";
+import { Nonces } from "./journal.js";
 /**
  * One call of send. A payment keeps its nonce until a final block has spent it or passed its expiry. Each
  * signed form is journalled before it leaves, so at most one of them runs.
  */
-export class Payment {
-    /**
-     * @param {Connection} node @param {Journal} journal @param {Key} key @param {string} action
-     * @param {Args} args @param {SendOptions} terms @param {AbortSignal} signal
-     */
-    constructor(node: Connection, journal: Journal, key: Key, action: string, args: Args, terms: SendOptions, signal: AbortSignal);
+export declare class Payment {
+    node: Connection;
+    journal: Journal;
+    key: Key;
+    action: string;
+    args: Args;
+    terms: SendOptions;
+    signal: AbortSignal;
+    sender: string;
+    account: string;
+    nonces: Nonces;
+    name: string;
     /** What the journal holds of the payment. */
     entry: {
         fingerprint: string;
@@ -24,17 +34,11 @@ export class Payment {
     mayRun: boolean;
     lastAnswer: string;
     gap: string;
-    node: Connection;
-    journal: Journal;
-    key: Key;
-    action: string;
-    args: Args;
-    terms: SendOptions;
-    signal: AbortSignal;
-    sender: string;
-    account: string;
-    nonces: Nonces;
-    name: string;
+    /**
+     * @param {Connection} node @param {Journal} journal @param {Key} key @param {string} action
+     * @param {Args} args @param {SendOptions} terms @param {AbortSignal} signal
+     */
+    constructor(node: Connection, journal: Journal, key: Key, action: string, args: Args, terms: SendOptions, signal: AbortSignal);
     run(): Promise<Outcome>;
     complete(): Promise<Outcome>;
     /**
@@ -81,12 +85,3 @@ export class Payment {
         receipt: import("./types.js").Receipt;
     } | undefined>;
 }
-import type { Outcome } from "./types.js";
-import type { Connection } from "./connection.js";
-import type { Journal } from "./types.js";
-import type { Key } from "./types.js";
-import type { Args } from "./types.js";
-import type { SendOptions } from "./types.js";
-import { Nonces } from "./journal.js";
-import type { Schema } from "./types.js";
-import { SynodError } from "./errors.js";

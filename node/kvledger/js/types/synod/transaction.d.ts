@@ -1,14 +1,15 @@
+import type { Args, Integer, Key, Schema, Terms } from "./types.js";
 /**
  * Returns the key of a 32-byte seed, such as the text of an unencrypted key file.
  * @param {string | Uint8Array} seed @returns {Promise<Key>}
  */
-export function keyFromSeed(seed: string | Uint8Array): Promise<Key>;
+export declare function keyFromSeed(seed: string | Uint8Array): Promise<Key>;
 /**
  * Returns all of a transaction but its signature.
  * @param {Schema} schema @param {string} sender @param {string} action @param {Args} args
  * @param {Terms & {nonce: Integer}} terms
  */
-export function txContent(schema: Schema, sender: string, action: string, args: Args, terms: Terms & {
+export declare function txContent(schema: Schema, sender: string, action: string, args: Args, terms: Terms & {
     nonce: Integer;
 }): string;
 /**
@@ -16,7 +17,7 @@ export function txContent(schema: Schema, sender: string, action: string, args: 
  * @param {Schema} schema @param {Key} key @param {string} action @param {Args} args
  * @param {Terms & {nonce: Integer}} terms
  */
-export function signTransaction(schema: Schema, key: Key, action: string, args: Args, terms: Terms & {
+export declare function signTransaction(schema: Schema, key: Key, action: string, args: Args, terms: Terms & {
     nonce: Integer;
 }): Promise<{
     tx: string;
@@ -27,9 +28,4 @@ export function signTransaction(schema: Schema, key: Key, action: string, args: 
  * It returns 0 if the terms have an expiry or the chain allows none.
  * @param {Schema} schema @param {Terms} terms
  */
-export function randomExpiry(schema: Schema, terms: Terms): number;
-import type { Key } from "./types.js";
-import type { Schema } from "./types.js";
-import type { Args } from "./types.js";
-import type { Terms } from "./types.js";
-import type { Integer } from "./types.js";
+export declare function randomExpiry(schema: Schema, terms: Terms): number;

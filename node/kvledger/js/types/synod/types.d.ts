@@ -1,7 +1,4 @@
 export type Bytes = Uint8Array<ArrayBuffer>;
-/**
- * A number must be a safe integer, and text decimal.
- */
 export type Integer = bigint | number | string;
 export type Field = {
     name: string;
@@ -45,9 +42,6 @@ export type Key = {
     address: string;
     sign(message: Bytes): Promise<Uint8Array>;
 };
-/**
- * The fields of an action, by their names in the schema.
- */
 export type Args = Record<string, unknown>;
 export type Terms = {
     fee?: Integer;
@@ -113,3 +107,31 @@ export type Options = {
     poll?: number;
     fetch?: typeof fetch;
 };
+/**
+ * @typedef {Uint8Array<ArrayBuffer>} Bytes
+ * @typedef {bigint | number | string} Integer A number must be a safe integer, and text decimal.
+ * @typedef {{name: string, type: string, int_key?: number, omit?: string,
+ *   flag?: string, help?: string, default?: string, own_text?: boolean}} Field
+ * @typedef {{kind: string, bits?: number, length?: number, key?: string, elem?: string, fields?: Field[]}} Type
+ * @typedef {Record<string, Type>} Types
+ * @typedef {{genesis: string, version: number, rules: number, default_fee: Integer, types: Types, checksum_addresses?: boolean,
+ *   actions: {name: string, help?: string, type: string}[],
+ *   table_types?: {name: string, key: string, value: string, other_values?: string[]}[]}} Schema
+ * @typedef {{address: string, sign(message: Bytes): Promise<Uint8Array>}} Key
+ * @typedef {Record<string, unknown>} Args The fields of an action, by their names in the schema.
+ * @typedef {{fee?: Integer, budget?: Integer, expires?: Integer}} Terms
+ * @typedef {{kind: string, values?: string[], hex?: string[]}} LedgerEvent
+ * @typedef {{failure?: string, reason?: string, events?: LedgerEvent[]}} Receipt
+ * @typedef {{hash: string, height: number, receipt: Receipt}} Outcome
+ * @typedef {{hash: string, stage: string, block?: {height: number}, final?: boolean,
+ *   receipt?: Receipt, reason?: string}} TxStatus
+ * @typedef {Terms & {id?: string, signal?: AbortSignal, onStatus?(status: TxStatus): void}} SendOptions
+ * @typedef {{hash: string, action: string, from?: string, nonce?: bigint, fee?: bigint,
+ *   tx_receipt: Receipt, [flag: string]: unknown}} Transfer
+ * @typedef {{height: number, hash: string, prev: string, time: string,
+ *   events: LedgerEvent[], transfers: Transfer[]}} Block
+ * @typedef {{getItem(name: string): string | null | undefined | Promise<string | null | undefined>,
+ *   setItem(name: string, value: string): unknown, removeItem(name: string): unknown}} Journal
+ * @typedef {{genesis?: string, journal?: Journal, timeout?: number, poll?: number, fetch?: typeof fetch}} Options
+ */
+export {};
