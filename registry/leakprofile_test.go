@@ -1,5 +1,3 @@
-//go:build goexperiment.goroutineleakprofile || go1.27
-
 package registry_test
 
 import (

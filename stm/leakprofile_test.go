@@ -1,5 +1,3 @@
-//go:build goexperiment.goroutineleakprofile || go1.27
-
 package stm_test
 
 import (
@@ -18,9 +16,6 @@ func leakedWait(v *stm.Var[bool]) {
 }
 
 // The runtime finds a goroutine that waits for a Var which nobody can reach: nothing of the engine's leads to it.
-// Go 1.27 always has that profile, and Go 1.26 needs an experiment:
-//
-//	GOEXPERIMENT=goroutineleakprofile go test -run LeakProfile ./stm
 func TestLeakProfileFindsAWait(t *testing.T) {
 	go func() { leakedWait(stm.NewVar(false)) }()
 	for range 300 {

@@ -37,7 +37,7 @@ func newOutside(t *testing.T, main string) outside {
 	require.NoError(t, err)
 	o := outside{t, t.TempDir()}
 	o.write("main.go", main)
-	o.write("go.mod", "module example.com/outside\n\ngo 1.26\n\nrequire github.com/synodkit/synod v0.0.0\n\nreplace github.com/synodkit/synod => "+strconv.Quote(root)+"\n")
+	o.write("go.mod", "module example.com/outside\n\ngo 1.27.5\n\nrequire github.com/synodkit/synod v0.0.0\n\nreplace github.com/synodkit/synod => "+strconv.Quote(root)+"\n")
 	return o
 }
 

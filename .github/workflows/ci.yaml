@@ -29,12 +29,12 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
-          check-latest: true # interop/libp2p needs a later patch release than the main module
+          go-version: "1.27"
+          check-latest: true # go.mod needs a recent patch release
           cache-dependency-path: "**/go.sum"
       - uses: actions/setup-node@v6 # for CosmJS, Quint and the dashboard's types
         with:
-          node-version: "22"
+          node-version: "26"
       - uses: mamba-org/setup-micromamba@v2 # for Kubernetes, etcd and docker-compose
         with:
           init-shell: none
@@ -57,7 +57,6 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
-        go: ["1.26", "1.27"]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
@@ -66,7 +65,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: ${{ matrix.go }}
+          go-version: "1.27"
           check-latest: true
       - run: go run ./cmd/synod up --until-block 2
       - run: go test ./...
@@ -82,6 +81,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true # an older patch release would report the faults of its standard library
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...

@@ -1,6 +1,6 @@
 module github.com/synodkit/synod/bench/zrnt
 
-go 1.26.6
+go 1.27.5
 
 require (
 	github.com/protolambda/zrnt v0.34.1
@@ -16,7 +16,7 @@ require (
 	github.com/protolambda/bls12-381-util v0.1.0 // indirect
 	github.com/protolambda/ztyp v0.2.2 // indirect
 	github.com/x448/float16 v0.8.4 // indirect
-	golang.org/x/sys v0.50.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 	gopkg.in/yaml.v3 v3.0.0 // indirect
 )
 

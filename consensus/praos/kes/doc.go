@@ -3,8 +3,7 @@
 //
 // It is the sum composition of Malkin, Micciancio and Miner over Ed25519 and BLAKE2b-256, with the
 // public keys and signatures of Cardano's Sum6KES. Ed25519 is verified by the rules of ZIP 215.
-// gouroboros v0.194.0 has the same scheme, but would raise the version of filippo.io/edwards25519, on
-// which all of Synod's signature checks run.
+// gouroboros has the same scheme, but would make every importer depend on a whole Cardano client.
 //
 // # Concurrency
 //

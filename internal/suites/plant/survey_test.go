@@ -91,7 +91,7 @@ func TestSurveyOfASmallModule(t *testing.T) {
 	t.Setenv(toggle.Off, "")
 	require.NoError(t, os.CopyFS("internal/suites/plant/toggle", os.DirFS(switches)))
 	for file, text := range map[string]string{
-		"go.mod":                              "module github.com/synodkit/synod\ngo 1.26\n",
+		"go.mod":                              "module github.com/synodkit/synod\ngo 1.27\n",
 		"internal/suites/plant/harmless.json": `[{"package": "state", "mutant": "comparison in larger: a > b", "reason": "Both are equal."}]`,
 		"state/state.go": `package state
 			import "errors"

@@ -21,7 +21,7 @@ func TestExcuseLeavesAVersionFrozen(t *testing.T) {
 	const source = "package ledger\nimport \"strconv\"\nvar refusal = strconv.Quote(\"é\")"
 	t.Setenv("GOWORK", "off")
 	m := module{t, t.TempDir()}
-	m.write("go.mod", "module example.com/gold\ngo 1.26\n")
+	m.write("go.mod", "module example.com/gold\ngo 1.27\n")
 	m.write("ledger/v1/chain.go", source+"\n")
 	require.Empty(t, m.freeze("v1", firstVersion(0)))
 	require.Contains(t, m.checkSource("v1"), "\nchain.go:3: strconv.Quote depends on the Unicode tables")
