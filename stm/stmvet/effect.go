@@ -8,6 +8,8 @@ import (
 	"golang.org/x/tools/go/ast/edge"
 	"golang.org/x/tools/go/ast/inspector"
 	"golang.org/x/tools/go/types/typeutil"
+
+	"github.com/synodkit/synod/internal/syntax"
 )
 
 // effectTypes are the nodes that can be an effect, or a write.
@@ -123,7 +125,7 @@ func (c *vet) describe(f *types.Func) string {
 
 // subject is what a call changes: the receiver, or the first argument of a function.
 func (c *vet) subject(call *ast.CallExpr) ast.Expr {
-	if sel, ok := ast.Unparen(call.Fun).(*ast.SelectorExpr); ok && c.info.Selections[sel] != nil {
+	if sel := syntax.Selector(c.info, call.Fun); c.info.Selections[sel] != nil {
 		return sel.X
 	}
 	if len(call.Args) > 0 {

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/synodkit/synod/internal/syntax"
 )
 
 // calleeName names a function as in "append", "slices.Sort" and "~/stm.Var.Get".
@@ -63,7 +65,7 @@ func (f *flow) ownWrite(call *ast.CallExpr, args []*sharing) (value *sharing, ok
 
 // receiver locates the x of the method x.M, with the embedded fields that the selector leaves out.
 func (f *flow) receiver(fun ast.Expr) location {
-	if x, ok := ast.Unparen(fun).(*ast.SelectorExpr); ok {
+	if x := syntax.Selector(f.info, fun); x != nil {
 		if sel := f.info.Selections[x]; sel != nil && sel.Kind() == types.MethodVal {
 			return f.indirect(f.fields(f.locate(x.X), sel.Index()[:len(sel.Index())-1]))
 		}

@@ -159,19 +159,29 @@ func (f *flow) slice(e *ast.SliceExpr) *sharing {
 func (f *flow) composite(e *ast.CompositeLit) (made *sharing) {
 	fields, isStruct := underlying(f.info.TypeOf(e)).(*types.Struct)
 	for i, element := range e.Elts {
-		name := elements
-		if isStruct {
-			name = fields.Field(i).Name()
-		}
+		path := []int{i}
 		if pair, ok := element.(*ast.KeyValueExpr); ok {
 			element = pair.Value
-			if isStruct {
-				name = types.ExprString(pair.Key)
+			if isStruct { // the key may name a field of an embedded struct
+				_, path, _ = types.LookupFieldOrMethod(fields, false, f.pass.Pkg, types.ExprString(pair.Key))
 			}
 		}
-		made = either(made, holding(name, f.value(element)))
+		if isStruct {
+			made = either(made, holdingField(fields, path, f.value(element)))
+		} else {
+			made = either(made, holding(elements, f.value(element)))
+		}
 	}
 	return made
+}
+
+// holdingField returns a struct of the body's own with a part at a path of fields.
+func holdingField(t types.Type, path []int, part *sharing) *sharing {
+	if len(path) == 0 {
+		return part
+	}
+	field := underlying(t).(*types.Struct).Field(path[0])
+	return holding(field.Name(), holdingField(field.Type(), path[1:], part))
 }
 
 func (f *flow) assign(left ast.Expr, s *sharing) {

@@ -9,6 +9,8 @@ import (
 	"golang.org/x/tools/go/ast/edge"
 	"golang.org/x/tools/go/ast/inspector"
 	"golang.org/x/tools/go/types/typeutil"
+
+	"github.com/synodkit/synod/internal/syntax"
 )
 
 // order reports loops over a map that do what others see in its order. Tests may: what they simulate, the simulator checks.
@@ -57,7 +59,7 @@ func (c *vet) inTurn(code inspector.Cursor, root ast.Node, seen map[ast.Node]boo
 
 func (c *vet) callInTurn(call *ast.CallExpr, root ast.Node, seen map[ast.Node]bool) string {
 	k, _, _ := c.known(call)
-	sel, _ := ast.Unparen(call.Fun).(*ast.SelectorExpr)
+	sel := syntax.Selector(c.info, call.Fun)
 	method := sel != nil && c.info.Selections[sel] != nil
 	switch {
 	case k.rule == "pure":

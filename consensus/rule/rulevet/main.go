@@ -10,6 +10,8 @@ import (
 	"golang.org/x/tools/go/analysis"
 	"golang.org/x/tools/go/analysis/singlechecker"
 	"golang.org/x/tools/go/types/typeutil"
+
+	"github.com/synodkit/synod/internal/syntax"
 )
 
 func main() { singlechecker.Main(New()) }
@@ -103,7 +105,7 @@ func (v *vet) guards() {
 
 // when looks at a guard.
 func (v *vet) when(e ast.Expr) {
-	switch e := ast.Unparen(e).(type) {
+	switch e := syntax.WithoutTypeArguments(v.pass.TypesInfo, e).(type) {
 	case *ast.FuncLit:
 		v.guard(e, e.Body)
 	case *ast.Ident, *ast.SelectorExpr:
@@ -125,6 +127,7 @@ func (v *vet) when(e ast.Expr) {
 
 // declared is the declaration that a name stands for, if it is a function of this package.
 func (v *vet) declared(e ast.Expr) *ast.FuncDecl {
+	e = syntax.WithoutTypeArguments(v.pass.TypesInfo, e)
 	id, ok := e.(*ast.Ident)
 	if sel, is := e.(*ast.SelectorExpr); is {
 		id, ok = sel.Sel, true

@@ -9,6 +9,8 @@ import (
 	"go/types"
 	"maps"
 	"strings"
+
+	"github.com/synodkit/synod/internal/syntax"
 )
 
 // side says on which of two compared items a term depends.
@@ -304,7 +306,7 @@ func (c *comparison) call(call *ast.CallExpr, names bindings) term {
 // apply calls a function or a method.
 func (c *comparison) apply(f ast.Expr, arguments []term, names bindings) term {
 	if receiver := c.receiver(f); receiver != nil {
-		if len(c.info.Selections[ast.Unparen(f).(*ast.SelectorExpr)].Index()) > 1 { // it sees only an embedded part
+		if len(c.info.Selections[syntax.Selector(c.info, f)].Index()) > 1 { // it sees only an embedded part
 			return c.fail()
 		}
 		arguments = append([]term{c.evaluate(receiver, names)}, arguments...)

@@ -226,10 +226,12 @@ func (l *mapLoop) uniqueField(u update) string {
 		return ""
 	}
 	for i, element := range item.Elts {
-		name := fields.Field(i).Name()
+		var name string
 		if pair, ok := element.(*ast.KeyValueExpr); ok {
 			name = types.ExprString(pair.Key)
 			element = pair.Value
+		} else {
+			name = fields.Field(i).Name()
 		}
 		if l.isKey(element) {
 			return wholeItem + "." + name

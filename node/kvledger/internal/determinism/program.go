@@ -7,6 +7,8 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/synodkit/synod/internal/syntax"
 )
 
 const (
@@ -163,7 +165,7 @@ func (p *program) callOf(f ast.Expr) *ast.CallExpr {
 
 // receiver returns x for the method x.M, and nil for any other expression.
 func (p *program) receiver(f ast.Expr) ast.Expr {
-	s, _ := ast.Unparen(f).(*ast.SelectorExpr)
+	s := syntax.Selector(p.info, f)
 	if selection := p.info.Selections[s]; selection != nil && selection.Kind() == types.MethodVal {
 		return s.X
 	}

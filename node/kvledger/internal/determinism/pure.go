@@ -58,7 +58,7 @@ func (p *program) isPureCall(call *ast.CallExpr, scope ast.Node) bool {
 	case name == "append":
 		return p.isFresh(call.Args[0], scope, map[*types.Var]bool{})
 	case isAny(name, "math/big.Int.*"):
-		writesArgument := isAnyOf(name, "math/big.Int", "QuoRem DivMod GCD FillBytes Append* Rand Scan Format")
+		writesArgument := isAnyOf(name, "math/big.Int", "QuoRem DivMod Divide GCD FillBytes Append* Rand Scan Format")
 		return !writesArgument && (changed == nil || p.isFresh(changed, scope, map[*types.Var]bool{}))
 	case isAny(name, pureNames):
 		return all(call.Args, func(argument ast.Expr) bool {

@@ -67,3 +67,9 @@ func bad(name string) []rule.Rule[*proc] {
 		}, func(tx *rule.Tx, p *proc, m int) { _ = tx.Given("in an action", true) }), // want `outside of the && chain`
 	}
 }
+
+func (*proc) below[N ~int](tx *rule.Tx, p *proc) bool {
+	return N(p.n.Get(tx)) < 3 // want `a conjunct without a name`
+}
+
+func generic(p *proc) rule.Rule[*proc] { return rule.Upon("generic", p.below[int], done) }

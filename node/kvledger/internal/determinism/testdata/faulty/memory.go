@@ -155,3 +155,5 @@ func sharesAPointer() kvledger.App[op] {
 		return nil
 	}}
 }
+
+func sharedGeneratorByGenericMethod() int64 { return source.N[int64](6) } // want global source

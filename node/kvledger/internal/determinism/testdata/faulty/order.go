@@ -387,6 +387,20 @@ func bigPolynomial(m map[string]*big.Int, h *big.Int) {
 	}
 }
 
+func lastRemainder(m map[string]*big.Int, divisor, last *big.Int) {
+	for _, v := range m { // want random order
+		new(big.Int).Divide(v, divisor, last, big.Floor)
+	}
+}
+
+func promotedKeys(m amounts) []struct{ bid } {
+	var bids []struct{ bid }
+	for name, price := range m { // want random order
+		bids = append(bids, struct{ bid }{Price: price, Name: name})
+	}
+	return bids
+}
+
 func neverSorted(m amounts) (keys []string) {
 	for k := range m { // want random order
 		keys = append(keys, k)
