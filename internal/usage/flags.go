@@ -3,6 +3,7 @@ package usage
 import (
 	"encoding/csv"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -12,18 +13,35 @@ import (
 	"github.com/synodkit/synod/internal/textfile"
 )
 
-// explainFlag replaces the standard library's reason for a bad value by what the flag wants.
+// explainFlag replaces a library's reason for a bad value by what the flag wants.
 func explainFlag(_ *cobra.Command, err error) error {
 	invalid, ok := errors.AsType[*pflag.InvalidValueError](err)
 	if !ok {
 		return err
 	}
 	cause := invalid.Unwrap()
-	want := valuesOf(invalid.GetFlag().Value.Type())
-	if want == "" || !isOfLibrary(cause) { // a flag's own reason says more
+	want := wanted(invalid.GetFlag(), cause)
+	if want == "" {
 		return err
 	}
 	return errors.New(strings.TrimSuffix(err.Error(), cause.Error()) + "want " + want)
+}
+
+// SetFlag gives a flag a value from a file, and explains a bad one as on the command line.
+func SetFlag(flag *pflag.Flag, text string) error {
+	err := flag.Value.Set(text)
+	if want := wanted(flag, err); want != "" {
+		return fmt.Errorf("%.80q: want %s", text, want)
+	}
+	return err
+}
+
+// wanted describes a flag's values if a library has refused one. It returns "" for a flag's own reason, which says more.
+func wanted(flag *pflag.Flag, refusal error) string {
+	if refusal == nil || !isOfLibrary(refusal) {
+		return ""
+	}
+	return valuesOf(flag.Value.Type())
 }
 
 func isOfLibrary(err error) bool {
@@ -31,7 +49,7 @@ func isOfLibrary(err error) bool {
 	case *strconv.NumError, *csv.ParseError:
 		return true
 	}
-	return strings.HasPrefix(err.Error(), "time: ") // the errors of durations have no exported type
+	return strings.HasPrefix(err.Error(), "must be ") // pflag's errors for single values have no type
 }
 
 // valuesOf describes the values of a type of package pflag, or returns "" for another type.
@@ -53,8 +71,8 @@ func valuesOf(flagType string) string {
 		return ""
 	}
 	bits, err := strconv.Atoi(size)
-	if err != nil { // pflag reads a plain int with 64 bits
-		bits = 64
+	if err != nil { // a plain int or uint
+		bits = strconv.IntSize
 	}
 	return textfile.WholeNumber(bits, !strings.HasPrefix(flagType, "u"))
 }

@@ -127,7 +127,7 @@ func TestScenarioMistakesNameLineAndField(t *testing.T) {
 		"nodes: 2":                                      "line 1: scenario: want a list of steps",
 		"steps: [heal]\nnods: 2":                        "line 2: nods: unknown field",
 		"steps: [heal]\nnodes: 99":                      "line 2: nodes: 99: want 1 to 50",
-		"steps: [heal]\nslot: 5":                        `line 2: slot: time: missing unit in duration "5"`,
+		"steps: [heal]\nslot: 5":                        `line 2: slot: "5": want a duration of up to 292 years with its unit`,
 		"steps: [heal]\nconsensus: paxos":               `line 2: consensus: "paxos": want leaderschedule`,
 		"steps: [heal]\nsteps: [heal]":                  "line 2: steps: given twice",
 		"steps: [heal]\n---\nnodes: 2":                  "line 2: a second document",

@@ -30,7 +30,7 @@ func newClient(endpoint *url.URL) *http.Client {
 		if own, err := tls.LoadX509KeyPair(variable("CLIENT_CERTIFICATE"), variable("CLIENT_KEY")); err == nil {
 			secure.Certificates = []tls.Certificate{own}
 		}
-		if millis, err := strconv.Atoi(variable("TIMEOUT")); err == nil {
+		if millis, err := strconv.Atoi(variable("TIMEOUT")); err == nil && millis >= 0 {
 			timeout = time.Duration(millis) * time.Millisecond
 		}
 	}

@@ -48,4 +48,6 @@ func TestTheTimeoutOfTracesPrevails(t *testing.T) {
 	require.Equal(t, time.Second, newClient(new(url.URL)).Timeout)
 	t.Setenv("OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", "2000")
 	require.Equal(t, 2*time.Second, newClient(new(url.URL)).Timeout)
+	t.Setenv("OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", "-1")
+	require.Equal(t, time.Second, newClient(new(url.URL)).Timeout)
 }
