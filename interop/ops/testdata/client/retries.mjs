@@ -149,6 +149,8 @@ runs(1, "a damaged entry pays nothing twice", async () => {
   const rewritten = JSON.stringify({ ...JSON.parse(whole), searchFrom: 0 }); // as by an earlier release
   journal.setItem(name, rewritten.replace(/("hashes":\D*)(\d)/, (_, before, digit) => before + (digit ^ 1)));
   await assert.rejects(send(resumed, { id: "damaged" }), { code: "pending", message: /is damaged/ });
+  journal.setItem(name, rewritten.replace(/("tx":")./, "$1z"));
+  await assert.rejects(send(resumed, { id: "damaged" }), { code: "pending", message: /is damaged/ });
   journal.setItem(name, rewritten.replace('"searchFrom":0', '"searchFrom":1'));
   assert.deepEqual(await send(resumed, { id: "damaged" }), await send(resumed, { id: "damaged" }));
 });

@@ -36,14 +36,15 @@ export async function readEntry(journal, name) {
   const text = String(await journal.getItem(name) ?? "null");
   const damaged = new Error(`the journal's item ${name} is damaged, so find out from the chain whether it has run before you delete it`);
   if (text.startsWith(checksumPrefix) && text !== await withChecksum(text.slice(text.indexOf(",") + 1))) throw damaged;
-  let entry;
+  let entry, hash;
   try {
     entry = JSON.parse(text);
+    hash = entry?.tx && await sha256(entry.tx);
   } catch {
     throw damaged;
   }
   // This is all that protects an entry without a checksum.
-  if (entry?.tx && !entry.hashes?.includes(await sha256(entry.tx))) throw damaged;
+  if (hash && !entry.hashes?.includes(hash)) throw damaged;
   return entry && Object.fromEntries(Object.entries(entry).filter(([key]) => key !== "checksum"));
 }
 
