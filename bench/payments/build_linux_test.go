@@ -58,15 +58,7 @@ func releasedProgram(b *testing.B) string {
 	run(b, root, "git", "archive", "-o", filepath.Join(dir, "source.tar"), release)
 	run(b, dir, "tar", "-xf", "source.tar")
 
-	// With today's versions of these, both programs share the compiled pebble and libp2p.
-	shared := run(b, root, "go", "list", "-m", "-f", "-require={{.Path}}@{{.Version}}",
-		"google.golang.org/genproto", "github.com/rogpeppe/go-internal", "golang.org/x/exp", "golang.org/x/tools",
-		"github.com/pion/dtls/v3", "github.com/pion/stun/v3", "github.com/pion/transport/v4")
-	run(b, dir, "go", append([]string{"mod", "edit"}, strings.Fields(shared)...)...)
-	sums := run(b, root, "cat", "go.sum", filepath.Join(dir, "go.sum"))
-	check(b, os.WriteFile(filepath.Join(dir, "go.sum"), []byte(sums), 0o600))
-
 	program := filepath.Join(dir, "synod")
-	run(b, dir, "go", "build", "-mod=mod", "-o", program, "./cmd/synod")
+	run(b, dir, "go", "build", "-o", program, "./cmd/synod")
 	return program
 }
