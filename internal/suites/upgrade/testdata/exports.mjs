@@ -13,7 +13,7 @@ for (const [name, value] of Object.entries(await import(join(dir, manifest.expor
 const index = join(dir, manifest.exports.types);
 for (const [, list, file] of readFileSync(index, "utf8").matchAll(/^export (.+) from "(.+)\.js"/gm)) {
   const text = readFileSync(join(dirname(index), `${file}.d.ts`), "utf8");
-  for (const [, name, body] of text.matchAll(/^export \w+ (\w+).*((?:\n[ }].*)*)/gm)) {
+  for (const [, name, body] of text.matchAll(/^export (?:declare )?\w+ (\w+).*((?:\n[ }].*)*)/gm)) {
     if (list !== "*" && !list.split(/\W+/).includes(name)) continue;
     console.log(name);
     for (const [, member] of body.matchAll(/^ +(\w+)\??[:(]/gm)) console.log(`${name}.${member}`);
