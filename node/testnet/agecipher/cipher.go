@@ -34,14 +34,14 @@ func (Cipher) Encrypt(plain []byte, passphrase string) (string, error) {
 	return text.String(), nil
 }
 
-// Decrypt is the inverse of Encrypt.
+// Decrypt is the inverse of Encrypt. It ignores blank lines, and spaces around a line.
 func (Cipher) Decrypt(text, passphrase string) ([]byte, error) {
 	identity, err := age.NewScryptIdentity(passphrase)
 	if err != nil {
 		return nil, err
 	}
 	identity.SetMaxWorkFactor(workFactorMax)
-	r, err := age.Decrypt(armor.NewReader(strings.NewReader(text)), identity)
+	r, err := age.Decrypt(armor.NewReader(strings.NewReader(trimLines(text))), identity)
 	if errors.As(err, new(*age.NoIdentityMatchError)) {
 		return nil, errors.New("wrong passphrase")
 	}
@@ -53,4 +53,16 @@ func (Cipher) Decrypt(text, passphrase string) ([]byte, error) {
 		return nil, fmt.Errorf("the key file is corrupt: %w", err)
 	}
 	return plain, nil
+}
+
+// trimLines removes the spaces and blank lines that a terminal or a mail adds to a text.
+// The armor's reader refuses them, and the owner would take an intact key for lost.
+func trimLines(text string) string {
+	var trimmed strings.Builder
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line != "" {
+			trimmed.WriteString(line + "\n")
+		}
+	}
+	return trimmed.String()
 }
