@@ -2,6 +2,7 @@ package loadcache
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -34,9 +35,14 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K, load func(ctx context.Cont
 		return load(ctx)
 	}
 	deadline, _ := ctx.Deadline()
-	at, err := stm.Query(ctx, func(tx *stm.Tx) lookup[V] { return c.join(tx, key, deadline) })
+	asker := askerOf(ctx)
+	at, err := stm.Query(ctx, func(tx *stm.Tx) lookup[V] { return c.join(tx, key, deadline, asker) })
 	if err != nil || at.flight == nil {
 		return at.value, err
+	}
+	if asker != nil && asker.worksFor(ctx, target[K, V]{c, key}, map[*execution]bool{}) {
+		commit(ctx, func(tx *stm.Tx) { c.leave(tx, key, at) })
+		return at.value, fmt.Errorf("%w: %v", errCycle, key)
 	}
 	if at.waiter != nil {
 		r, err := stm.Atomically(ctx, at.await)
@@ -48,6 +54,7 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K, load func(ctx context.Cont
 			return r.value, r.err
 		}
 	}
+	load = c.tracked(key, at.flight, asker, load)
 	if c.loader != nil {
 		if r := c.delegate(ctx, key, at.flight, load); r != nil {
 			return r.value, r.err
@@ -63,7 +70,7 @@ type lookup[V any] struct {
 	waiter *waiter // nil if the caller leads
 }
 
-func (c *Cache[K, V]) join(tx *stm.Tx, key K, deadline time.Time) lookup[V] {
+func (c *Cache[K, V]) join(tx *stm.Tx, key K, deadline time.Time, asker *execution) lookup[V] {
 	if v, ok := c.Peek(tx, key); ok {
 		return lookup[V]{value: v}
 	}
@@ -78,7 +85,7 @@ func (c *Cache[K, V]) join(tx *stm.Tx, key K, deadline time.Time) lookup[V] {
 		f.leaderless.Set(tx, false)
 		return lookup[V]{flight: f}
 	}
-	all, me := f.waiters.Get(tx).with(deadline)
+	all, me := f.waiters.Get(tx).with(deadline, asker)
 	f.waiters.Set(tx, all)
 	return lookup[V]{flight: f, waiter: me}
 }
@@ -144,10 +151,10 @@ func ended(ctx context.Context) bool {
 	return ctx.Err() != nil || ok && !env.Now(ctx).Before(deadline)
 }
 
-// leave withdraws a waiter, which may have been chosen just as its context ended.
+// leave withdraws a caller that has begun no load. A waiter may have been chosen just as its context ended.
 func (c *Cache[K, V]) leave(tx *stm.Tx, key K, at lookup[V]) {
 	f := at.flight
-	if at.waiter.chosen.Get(tx) {
+	if at.waiter == nil || at.waiter.chosen.Get(tx) {
 		c.handOn(tx, key, f)
 	} else {
 		f.waiters.Set(tx, f.waiters.Get(tx).without(at.waiter))

@@ -77,7 +77,7 @@ func TestWaitersThatComeAndGoAgreeWithAList(t *testing.T) {
 			switch last := len(list) - 1; {
 			case last < 0 || rest%3 == 1:
 				var w *waiter
-				set, w = set.with(time.Time{})
+				set, w = set.with(time.Time{}, nil)
 				list = append(list, w)
 			case rest%3 == 0:
 				set, list = set.without(list[0]), list[1:]
@@ -153,8 +153,8 @@ func TestPanicOfWeighHandsTheLoadOn(t *testing.T) {
 		c := New[int](Config[int]{Capacity: 1, TTL: time.Hour, Weigh: func(v int) int { return 1 / v }})
 		var second <-chan result[int]
 		require.Panics(t, func() {
-			_, _ = c.Get(t.Context(), 0, func(ctx context.Context) (int, error) {
-				second = startGet(ctx, c, loadFor(0, 1))
+			_, _ = c.Get(t.Context(), 0, func(context.Context) (int, error) {
+				second = startGet(t.Context(), c, loadFor(0, 1))
 				return 0, nil
 			})
 		})

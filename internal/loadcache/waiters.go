@@ -13,6 +13,7 @@ type waiter struct {
 	deadline time.Time // zero if it has none
 	arrival  uint64
 	chosen   *stm.Var[bool] // to take over the load
+	asker    *execution     // nil unless the caller is itself a load
 }
 
 // waiters is an immutable set, sorted by who is most likely to finish a load. Under steady requests
@@ -34,8 +35,8 @@ func mostTimeFirst(a, b *waiter) int {
 	return cmp.Or(byDeadline, cmp.Compare(b.arrival, a.arrival))
 }
 
-func (s waiters) with(deadline time.Time) (waiters, *waiter) {
-	w := &waiter{deadline, s.arrivals, stm.NewVar(false)}
+func (s waiters) with(deadline time.Time, asker *execution) (waiters, *waiter) {
+	w := &waiter{deadline, s.arrivals, stm.NewVar(false), asker}
 	return waiters{s.sorted.Set(w, struct{}{}), s.arrivals + 1}, w
 }
 
