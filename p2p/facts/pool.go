@@ -2,6 +2,7 @@ package facts
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 
@@ -116,14 +117,20 @@ func (p *Pool) forget(tx *stm.Tx, id chain.Hash) {
 	p.places.Set(tx, places.Delete(id))
 }
 
-// Forget takes out all facts that are of no use any more.
+var errStays = errors.New("facts: the fact is still of use")
+
+// Forget takes out all facts that are of no use any more. The writes of useless are undone for each fact that stays.
 func (p *Pool) Forget(tx *stm.Tx, useless func(fact []byte) bool) {
 	for _, l := range p.lanes {
 		for _, f := range l.Get(tx).facts.All() {
-			if useless(f.Raw) {
+			_ = stm.Try(tx, func(tx *stm.Tx) error { // the error only undoes
+				if !useless(f.Raw) {
+					return errStays
+				}
 				p.remember(tx, f.ID)
 				p.forget(tx, f.ID)
-			}
+				return nil
+			})
 		}
 	}
 }

@@ -94,3 +94,20 @@ func TestOversizeFactEvictsNothing(t *testing.T) {
 		return nil
 	}))
 }
+
+func TestForgetKeepsTheWritesOnlyForFactsThatGo(t *testing.T) {
+	pool, err := NewPool(t.Context(), Limits{})
+	require.NoError(t, err)
+	noted := stm.NewVar("")
+	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
+		for _, raw := range []string{"a", "b", "c"} {
+			pool.Add(tx, Normal, Of([]byte(raw)))
+		}
+		pool.Forget(tx, func(fact []byte) bool {
+			noted.Set(tx, noted.Get(tx)+string(fact))
+			return string(fact) == "b"
+		})
+		return nil
+	}))
+	require.Equal(t, "b", noted.Load(t.Context()))
+}

@@ -59,3 +59,15 @@ func TestAuthenticateAdmitsOnlyKnownPeers(t *testing.T) {
 	require.NoError(t, pings(only("alice"), 1))
 	require.ErrorIs(t, pings(only("carol"), 1), middleware.ErrStranger)
 }
+
+func TestAuthenticateKeepsTheWritesOnlyOfAnAdmission(t *testing.T) {
+	for admits, want := range map[bool]int{false: 0, true: 1} {
+		seats := stm.NewVar(0)
+		err := pings(middleware.Wrap(keepalive.Answer, middleware.Authenticate(func(tx *stm.Tx, _ p2p.PeerID) bool {
+			seats.Set(tx, seats.Get(tx)+1)
+			return admits
+		})), 1)
+		require.Equal(t, admits, err == nil)
+		require.Equal(t, want, seats.Load(t.Context()))
+	}
+}

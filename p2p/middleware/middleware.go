@@ -115,16 +115,17 @@ func (b Bytes) plus(st table.Step) Bytes {
 var ErrStranger = errors.New("middleware: a stranger")
 
 // Authenticate lets only peers in that are known at the session's beginning: others' streams are reset. The transport has proven who a peer is; this is about
-// whether it may speak this protocol.
+// whether it may speak this protocol. The writes of known are undone if it refuses.
 func Authenticate(known func(tx *stm.Tx, peer p2p.PeerID) bool) Middleware {
 	return func(next Handler) Handler {
 		return func(ctx context.Context, c p2p.Conn) error {
-			ok, err := stm.Query(ctx, func(tx *stm.Tx) bool { return known(tx, c.Peer) })
-			switch {
-			case err != nil:
-			case !ok:
-				err = fmt.Errorf("%w: %s", ErrStranger, c.Peer)
-			default:
+			err := stm.Do(ctx, func(tx *stm.Tx) error {
+				if !known(tx, c.Peer) {
+					return fmt.Errorf("%w: %s", ErrStranger, c.Peer)
+				}
+				return nil
+			})
+			if err == nil {
 				return next(ctx, c)
 			}
 			c.Stream.Reset(p2p.CodeShutdown)

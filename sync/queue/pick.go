@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"errors"
 	"iter"
 
 	"github.com/synodkit/synod/stm"
@@ -21,13 +22,14 @@ func (q *Queue[T]) All(tx *stm.Tx) iter.Seq[T] {
 // TakeFirst is Take of the first value that match accepts. It passes over the others, which keep their places, and waits
 // until there is one. match may read in the transaction; what it has read wakes it too. So it waits on a closed queue too
 // while values are held that match refuses: whoever closes the queue takes those out by Remove.
+// match may also write, as in taking a permit. Its writes are undone for each value that it refuses.
 func (q *Queue[T]) TakeFirst(tx *stm.Tx, match func(v T) bool) (taken T, err error) {
 	if !q.canTake.Holds(tx) {
 		return stm.Select[T](tx)
 	}
 	found := false
 	q.look.walk(tx, func(v T) pick {
-		if found = match(v); found {
+		if found = accepts(tx, match, v); found {
 			taken = v
 		}
 		return pick{remove: found, stop: found}
@@ -42,15 +44,30 @@ func (q *Queue[T]) TakeFirst(tx *stm.Tx, match func(v T) bool) (taken T, err err
 }
 
 // Remove takes every value out that match accepts, at one moment and in the order of their turns. It does not wait.
+// The writes of match are undone for each value that it refuses.
 func (q *Queue[T]) Remove(tx *stm.Tx, match func(v T) bool) (removed []T) {
 	q.look.walk(tx, func(v T) pick {
-		if !match(v) {
+		if !accepts(tx, match, v) {
 			return pick{}
 		}
 		removed = append(removed, v)
 		return pick{remove: true}
 	})
 	return removed
+}
+
+var errRefused = errors.New("queue: the match has refused a value")
+
+// accepts calls match, and undoes its writes if it refuses. The caller's transaction commits for
+// other values, so a permit that was taken for this one would be lost.
+func accepts[T any](tx *stm.Tx, match func(v T) bool, v T) bool {
+	err := stm.Try(tx, func(*stm.Tx) error {
+		if !match(v) {
+			return errRefused
+		}
+		return nil
+	})
+	return err == nil
 }
 
 func (r *ring[T]) walk(tx *stm.Tx, f func(v T) pick) {
