@@ -39,6 +39,7 @@ type approver struct {
 
 	changing *gate.Semaphore // held by the request that sets intent
 	intent   *stm.Var[*intent]
+	removals *stm.Var[[]*parsedChange] // of the open requests; see overruled
 }
 
 // change approves a change. If that is the last approval it needs, it waits until the change is complete.
@@ -47,6 +48,7 @@ func (ap *approver) change(ctx context.Context, request wire.Request) error {
 	if err != nil {
 		return err
 	}
+	defer ap.announceRemoval(ctx, &c)()
 	return ap.changing.With(ctx, 1, func(ctx context.Context) error {
 		if err := ap.barriers.wait(ctx, request.Within); err != nil {
 			return err
@@ -60,6 +62,9 @@ func (ap *approver) change(ctx context.Context, request wire.Request) error {
 			return nil
 		case !hasMember(votersOf(m.Members), ap.self):
 			return fmt.Errorf("%w: %s is a learner", ErrNeedsApproval, ap.self)
+		}
+		if err := peek(ctx, func(tx *stm.Tx) error { return ap.roster.checkRepetition(tx, c, sinceOf(request)) }); err != nil {
+			return err
 		}
 		i := &intent{change: c, digest: digest, version: m.Version, expires: env.Now(ctx).Add(max(approvalLifetime, request.Within))}
 		if err := ap.applier.exclusive(ctx, func(context.Context) error { i.height = ap.applier.locked.index; return nil }); err != nil {
@@ -92,6 +97,9 @@ func (ap *approver) awaitChange(ctx context.Context, i *intent) error {
 			return fmt.Errorf("%w: %s has approved it; ask %d more within %v", ErrNeedsApproval, ap.self, missing, approvalLifetime)
 		case own.CaughtUp:
 			return nil
+		}
+		if err := ap.overruled(tx, m, i.change); err != nil {
+			return err
 		}
 		silent := ap.blockers(tx, m, i, probe.silent)
 		tx.Check(silent != nil && env.Reached(tx, deadline))

@@ -18,9 +18,10 @@ type blockRoster struct {
 	identity *identityStore
 	view     *clusterView
 
-	cluster    chain.Hash           // in signatures; set by open
-	membership *stm.Var[membership] // written by open and publish
-	returning  *stm.Var[bool]       // see awaitReturn
+	cluster    chain.Hash              // in signatures; set by open
+	membership *stm.Var[membership]    // written by open and publish
+	returning  *stm.Var[bool]          // see awaitReturn
+	departures *stm.Var[map[ID]uint64] // see noteDepartures
 }
 
 // open prepares the roster before the host is made. voteFrom is positive if this replica returns after its
@@ -36,7 +37,14 @@ func (r *blockRoster) open(ctx context.Context, first genesis, voteFrom uint64) 
 }
 
 // publish shows other tasks the members of the state that the applier has committed, loaded or restored.
-func (r *blockRoster) publish(tx *stm.Tx, m membership) { r.membership.Set(tx, m) }
+func (r *blockRoster) publish(tx *stm.Tx, m membership) {
+	if before := r.membership.Get(tx); m.Version != before.Version {
+		r.noteDepartures(tx, before, m)
+	}
+	r.membership.Set(tx, m)
+}
+
+func (r *blockRoster) nextRevision(tx *stm.Tx) uint64 { return r.membership.Get(tx).Version + 1 }
 
 // replaying reports whether the host has yet to reach its stored tip. The membership is then a
 // former one, and like Config.Peers it may list members that were removed.

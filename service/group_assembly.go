@@ -114,7 +114,7 @@ func (g *group) newBlockOrderer() *blockOrderer {
 	}
 	o.roster = &blockRoster{
 		settings: s, applier: a, identity: g.identity, view: g.view,
-		membership: stm.NewVar(membership{}).Label("service members"), returning: stm.NewVar(false),
+		membership: stm.NewVar(membership{}).Label("service members"), returning: stm.NewVar(false), departures: stm.NewVar[map[ID]uint64](nil),
 	}
 	o.submitter = &submitter{
 		settings: s, applier: a, view: g.view, links: g.links, admission: g.admission, pending: o.pending,
@@ -126,7 +126,7 @@ func (g *group) newBlockOrderer() *blockOrderer {
 	}
 	o.approver = &approver{
 		settings: s, applier: a, view: g.view, barriers: g.barriers, roster: o.roster, submitter: o.submitter,
-		changing: gate.NewSemaphore(1), intent: stm.NewVar[*intent](nil),
+		changing: gate.NewSemaphore(1), intent: stm.NewVar[*intent](nil), removals: stm.NewVar[[]*parsedChange](nil),
 	}
 	o.seeder = &seeder{settings: s, applier: a, identity: g.identity, view: g.view, links: g.links, roster: o.roster, lacksSeed: stm.NewVar(false)}
 	o.app = &blockApp{

@@ -57,6 +57,8 @@ func newTally() memoryTally { return memoryTally{NewMap[string, int]()} }
 // fixedRoster stands in for the members that a running host would report.
 type fixedRoster []Member
 
+func (fixedRoster) nextRevision(*stm.Tx) uint64 { return 1 }
+
 func (r fixedRoster) members(*stm.Tx) []Member { return r }
 
 func (fixedRoster) seeds(*stm.Tx) []Member { return nil }

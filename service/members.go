@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/service/internal/wire"
 )
 
 const membersMax = replog.MembersMax
@@ -68,7 +70,21 @@ func (c parsedChange) after(members []Member) []Member {
 }
 
 func (c parsedChange) done(members []Member) bool {
+	absent := func(id ID) bool { return !hasMember(members, id) }
+	if slices.ContainsFunc(slices.Concat(c.Promote, c.Demote), absent) { // another change has removed it
+		return false
+	}
 	return len(members) > 0 && slices.Equal(c.after(members), members)
+}
+
+// sinceName returns the Name of a wire.Change whose call began at a roster.nextRevision. The attempts of one call
+// may be minutes apart, and without it a later one would bring back a member that was removed in between.
+func sinceName(revision uint64) string { return strconv.FormatUint(revision, 10) }
+
+// sinceOf reverses sinceName. It returns 0, which sets no condition, if v0.9.0 has made or begun the call.
+func sinceOf(request wire.Request) uint64 {
+	revision, _ := strconv.ParseUint(request.Name, 10, 64)
+	return revision
 }
 
 func membersAt(addresses []address, learner bool) (members []Member) {

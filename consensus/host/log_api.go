@@ -106,7 +106,10 @@ func (l *Log) Members(tx *stm.Tx) (members []LogMember) {
 //
 // New voters are learners until they have caught up. If they, or a majority of the new voters, make
 // no progress for ten election timeouts, the call fails with replog.ErrUnreachable. After an error
-// that matches replog.ErrUncertain a part of the change may be done. Repeating it is safe.
+// that matches replog.ErrUncertain a part of the change may be done. Repeating it is safe; see MemberChange.Since.
+//
+// One change runs at a time, and others fail with replog.ErrChangeInProgress. But the removal of a member that the
+// running change adds or promotes ends its wait, and that change fails with replog.ErrInvalidTarget.
 //
 //go:noinline
 func (l *Log) ChangeMembers(ctx context.Context, change MemberChange) error {

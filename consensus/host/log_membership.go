@@ -23,14 +23,15 @@ type logMembership struct {
 	set        *stm.Var[*consensus.Set]   // nil without members
 	contacts   *stm.Var[*consensus.Set]   // see publishContacts
 	farewells  *stm.Var[[]farewell]
-	introduced *stm.Var[[]LogMember] // since the roster last changed; see Log.Introduce
+	introduced *stm.Var[[]LogMember]             // since the roster last changed; see Log.Introduce
+	departures *stm.Var[map[consensus.ID]uint64] // see goneBy
 }
 
 func newLogMembership(c *Config, core *logcore.Core) *logMembership {
 	return &logMembership{
 		config: c, core: core, identity: stm.NewVar(new(roster.Identity)).Label("log members"),
 		set: stm.NewVar[*consensus.Set](nil), contacts: stm.NewVar[*consensus.Set](nil), farewells: stm.NewVar[[]farewell](nil),
-		introduced: stm.NewVar[[]LogMember](nil),
+		introduced: stm.NewVar[[]LogMember](nil), departures: stm.NewVar[map[consensus.ID]uint64](nil),
 	}
 }
 
@@ -68,6 +69,7 @@ func (ms *logMembership) publish(tx *stm.Tx, id *roster.Identity) roster.Roster 
 	ms.identity.Set(tx, id)
 	if id.Roster.Version != before.Version {
 		ms.introduced.Set(tx, nil)
+		ms.noteDepartures(tx, before, id.Roster)
 	}
 	var members []consensus.Member
 	for _, m := range id.Roster.Members {

@@ -126,7 +126,8 @@ func TestChangeThatWouldHaltTheClusterFails(t *testing.T) {
 		d := c.joiner("d", l).stop()
 		c.spawn(func() {
 			c.wait(time.Second)
-			c.fails(l.change(host.MemberChange{Remove: ids(d)}), replog.ErrDeclined, replog.ErrChangeInProgress)
+			c.fails(l.change(host.MemberChange{Remove: ids(o[1])}), replog.ErrDeclined, replog.ErrChangeInProgress)
+			c.fails(l.change(host.MemberChange{Remove: ids(d, d)}), replog.ErrDeclined, replog.ErrChangeInProgress)
 		})
 		c.fails(l.change(replacing(o[0], d)), replog.ErrUncertain, replog.ErrUnreachable)
 		o[0].stop()
@@ -136,6 +137,28 @@ func TestChangeThatWouldHaltTheClusterFails(t *testing.T) {
 			c.NoError(l.change(replacing(o[0], d.stop().start())))
 		}
 		c.ElementsMatch([]host.LogMember{member(l.id), member(o[1].id), member("d")}, query(c.testCluster, l.Members))
+	})
+}
+
+func TestRemovalOverrulesAnAddition(t *testing.T) {
+	hostedWith(t, Protocol(), false, func(c *hostedCluster, l *hostedNode, _ []*hostedNode) {
+		d := c.joiner("d", l).stop()
+		addition := adding(d, false)
+		addition.Since = query(c.testCluster, l.Applied) + 1
+		c.spawn(func() {
+			c.wait(time.Second)
+			c.NoError(l.change(host.MemberChange{Remove: ids(d)}))
+		})
+		c.fails(l.change(addition), replog.ErrUncertain, replog.ErrInvalidTarget)
+		c.until("the removal", func() bool { return len(l.status().Members) == 3 })
+		c.wait(time.Second)
+		c.fails(l.change(addition), replog.ErrDeclined, replog.ErrInvalidTarget)
+
+		// A call that begins after the removal may add the member, whatever else has changed since.
+		addition = adding(d, true)
+		addition.Since = query(c.testCluster, l.Applied) + 1
+		c.NoError(l.change(adding(c.joiner("e", l), true)))
+		c.NoError(l.change(addition))
 	})
 }
 
