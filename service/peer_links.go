@@ -50,9 +50,12 @@ func (l *peerLinks) ask(ctx context.Context, peer ID, request wire.Request) (wir
 	ctx, cancel := env.WithTimeout(ctx, request.Within)
 	defer cancel()
 	var a address
-	if request.Op == wire.Ping { // dialling shows why there is no connection
+	switch {
+	case slices.Contains(peek(ctx, l.config.Node.config.Network.Connected), peer):
+		// The peer may have dialled this member, whose address for it is dead. Dialling that would fail the call.
+	case request.Op == wire.Ping: // dialling shows why there is no connection
 		a, _ = findAddress(l.contacts.Load(ctx), peer)
-	} else if request.Op == wire.Seed {
+	case request.Op == wire.Seed:
 		a, _ = findAddress(l.configured, peer)
 	}
 	return received(l.pool.Call(ctx, peer, a.dial, request))
