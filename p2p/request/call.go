@@ -16,10 +16,11 @@ var (
 	ErrNotSent = errors.New("request: not sent")
 
 	// ErrReplyFailed says that the peer's reply function has returned an error or has run out of time,
-	// or that the peer cannot decode the question or encode the answer.
+	// that the peer cannot decode the question or encode the answer, or that its Kind.QuestionBytes is too low.
 	ErrReplyFailed = errors.New("the reply has failed")
 
-	// ErrAnswerTooLarge says that the peer's reply function has succeeded, but its answer exceeds Kind.AnswerBytes.
+	// ErrAnswerTooLarge says that the peer's reply function has succeeded, but its answer exceeds
+	// Kind.AnswerBytes at the peer or at this node.
 	ErrAnswerTooLarge = errors.New("the answer is too large")
 
 	// ErrBusy says that the peer has turned the question away, because the calls of its public peers

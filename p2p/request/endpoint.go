@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"time"
 
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/internal/dropped"
@@ -13,6 +14,9 @@ import (
 	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/registry"
 )
+
+// withinMax is the longest timeout that a table allows, besides table.Forever.
+const withinMax = 24 * time.Hour
 
 // Endpoint asks peers questions of one Kind, and answers theirs. Any task may use it.
 type Endpoint[Q, A any] struct {
@@ -35,11 +39,7 @@ func NewEndpoint[Q, A any](ctx context.Context, s *registry.Scope, network p2p.N
 	if network == nil {
 		return nil, fmt.Errorf("request: the endpoint of kind %q needs a network", kind.Name)
 	}
-	if kind.Within <= 0 || kind.QuestionBytes <= 0 || kind.AnswerBytes <= 0 {
-		return nil, fmt.Errorf("request: kind %q has Within %v, QuestionBytes %d and AnswerBytes %d, all must be above 0",
-			kind.Name, kind.Within, kind.QuestionBytes, kind.AnswerBytes)
-	}
-	if err := kind.Protocol().Validate(); err != nil {
+	if err := kind.validate(); err != nil {
 		return nil, err
 	}
 	if err := cmp.Or(dropped.CheckBody(reflect.TypeFor[*Q]()), dropped.CheckBody(reflect.TypeFor[*A]())); err != nil {
@@ -54,6 +54,22 @@ func NewEndpoint[Q, A any](ctx context.Context, s *registry.Scope, network p2p.N
 		return nil, err
 	}
 	return &Endpoint[Q, A]{kind, calls, reply != nil}, nil
+}
+
+// validate checks the limits before the table does, since that knows none of the Kind's names.
+func (k Kind[Q, A]) validate() error {
+	switch {
+	case k.Within <= 0 || k.QuestionBytes <= 0 || k.AnswerBytes <= 0:
+		return fmt.Errorf("request: kind %q has Within %v, QuestionBytes %d and AnswerBytes %d, all must be above 0",
+			k.Name, k.Within, k.QuestionBytes, k.AnswerBytes)
+	case k.QuestionBytes > numbered.MessageBytesMax:
+		return fmt.Errorf("request: kind %q has QuestionBytes %d, limit is %d", k.Name, k.QuestionBytes, numbered.MessageBytesMax)
+	case k.AnswerBytes > numbered.MessageBytesMax:
+		return fmt.Errorf("request: kind %q has AnswerBytes %d, limit is %d", k.Name, k.AnswerBytes, numbered.MessageBytesMax)
+	case k.Within > withinMax && k.Within != table.Forever:
+		return fmt.Errorf("request: kind %q has Within %v, limit is %v", k.Name, k.Within, withinMax)
+	}
+	return k.Protocol().Validate()
 }
 
 // Session carries the calls in both directions, while mesh.Run runs it on the endpoint's network.

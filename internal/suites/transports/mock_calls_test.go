@@ -28,7 +28,7 @@ func TestEndpointReportsALyingServer(t *testing.T) {
 	for name, l := range map[string]lie{
 		"unknown number":  {[][]byte{firstFrame(tagAnswer, 2, 1, emptyBlob)}, p2p.Invalid},
 		"two answers":     {[][]byte{long, long}, p2p.Invalid},
-		"oversize answer": {[][]byte{firstFrame(tagAnswer, 1, blobBytes+1, make([]byte, partBytes))}, p2p.Oversize},
+		"oversize answer": {[][]byte{firstFrame(tagAnswer, 1, 16<<20, make([]byte, partBytes))}, p2p.Oversize},
 		"stray part":      {[][]byte{rawFrame(tagPart, 1, 0)}, p2p.Invalid},
 		"tiny part":       {[][]byte{long, rawFrame(tagPart, 1, 0)}, p2p.Invalid},
 		"wrong size":      {[][]byte{firstFrame(tagAnswer, 1, 2, emptyBlob)}, p2p.Garbage},
@@ -54,7 +54,7 @@ func TestEndpointReportsALyingClient(t *testing.T) {
 	for name, l := range map[string]lie{
 		"open number":       {[][]byte{question, question}, p2p.Invalid},
 		"number 0":          {[][]byte{firstFrame(tagQuestion, 0, 1, emptyBlob)}, p2p.Invalid},
-		"oversize question": {[][]byte{firstFrame(tagQuestion, 1, blobBytes+1, make([]byte, partBytes))}, p2p.Oversize},
+		"oversize question": {[][]byte{firstFrame(tagQuestion, 1, 16<<20, make([]byte, partBytes))}, p2p.Oversize},
 		"stray part":        {[][]byte{question, rawFrame(tagPart, 1, 0)}, p2p.Invalid},
 		"answer":            {[][]byte{firstFrame(tagAnswer, 1, 1, emptyBlob)}, p2p.WrongTag},
 	} {

@@ -12,9 +12,9 @@ type assembly struct {
 }
 
 // assemble begins an assembly with the first frame of a message.
-func assemble(f *frame, limit int) (*assembly, error) {
-	if f.size > limit {
-		return nil, breach(p2p.Oversize, "call %d has a message of %d bytes, limit is %d", f.number, f.size, limit)
+func assemble(f *frame) (*assembly, error) {
+	if f.size > MessageBytesMax {
+		return nil, breach(p2p.Oversize, "call %d has a message of %d bytes, limit is %d", f.number, f.size, MessageBytesMax)
 	}
 	return &assembly{size: f.size, left: f.size - len(f.data), part: f.data}, nil
 }
@@ -30,6 +30,9 @@ func (a *assembly) with(f *frame) (*assembly, error) {
 	}
 	return &assembly{size: a.size, left: a.left - len(f.data), part: f.data, before: a}, nil
 }
+
+// emptied returns an assembly that has dropped its bytes, and only checks the sizes of further parts.
+func (a *assembly) emptied() *assembly { return &assembly{size: a.size, left: a.left} }
 
 func (a *assembly) whole() bool { return a.left == 0 }
 

@@ -40,7 +40,10 @@ type callState struct {
 	opened time.Time
 	crowd  int       // see sample
 	answer *assembly // nil until it begins
-	cancel *message  // nil unless the call is cancelled
+
+	postponed bool     // its caller has left before its question has begun
+	decline   *message // nil unless its answer is declined
+	cancel    *message // nil unless the call is cancelled
 }
 
 // finish gives the caller an outcome, unless it has one or has left.

@@ -18,7 +18,8 @@ type client struct {
 	peer   p2p.PeerID
 	lobby  *lobby
 	out    *outbox
-	ready  stm.Var[bool] // the server has sent Ready
+	ready  stm.Var[bool]     // the server has sent Ready
+	server stm.Var[greeting] // what that has said
 	places stm.Var[places]
 	window stm.Var[window]
 	heard  stm.Var[time.Time] // when its latest frame arrived
@@ -45,7 +46,7 @@ func newClient(kind Kind, peer p2p.PeerID, l *lobby) *client {
 func (c *client) open(tx *stm.Tx, k *call) bool {
 	p := c.places.Get(tx)
 	p.used = p.used.plus(k.load)
-	if !p.used.fits(c.window.Get(tx).calls) {
+	if !c.fits(tx, p.used) {
 		return false
 	}
 	p.last++
@@ -56,13 +57,24 @@ func (c *client) open(tx *stm.Tx, k *call) bool {
 	return true
 }
 
+// fits reports whether the stream has room for some calls. The server counts its own AnswerBytes for each.
+func (c *client) fits(tx *stm.Tx, l load) bool {
+	l.bytes += int64(l.calls) * int64(max(0, c.server.Get(tx).answerBytes-c.kind.AnswerBytes))
+	return l.fits(c.window.Get(tx).calls)
+}
+
 func (c *client) openCalls(tx *stm.Tx) int { return c.places.Get(tx).used.calls }
 
 // written notes that the writer has taken the whole question or a Cancel, so that an answer may follow.
 func (c *client) written(tx *stm.Tx, number uint64) {
-	k, _ := c.places.Get(tx).open.Get(number)
-	if k.written.Get(tx).IsZero() {
-		k.written.Set(tx, env.Time(tx))
+	p := c.places.Get(tx)
+	k, _ := p.open.Get(number)
+	if !k.written.Get(tx).IsZero() {
+		return
+	}
+	k.written.Set(tx, env.Time(tx))
+	if _, abandoned := p.abandoned.Get(number); abandoned {
+		c.decline(tx, k)
 	}
 }
 
@@ -78,46 +90,15 @@ func (c *client) flushed(ctx context.Context, batch []frame) {
 	})
 }
 
-// abandon lets an open call go on without its caller, until its place is needed.
-func (c *client) abandon(tx *stm.Tx, number uint64, k *call) {
-	p := c.places.Get(tx)
-	p.abandoned = p.abandoned.Set(number, k)
-	c.places.Set(tx, p)
-}
-
-// makeRoom cancels the oldest abandoned calls, until their ends will leave room for what is wanted.
-func (c *client) makeRoom(tx *stm.Tx, wanted load) {
-	for {
-		p := c.places.Get(tx)
-		number, k, found := p.abandoned.First()
-		if !found || p.used.minus(p.freeing).plus(wanted).fits(c.window.Get(tx).calls) {
-			return
-		}
-		if !k.question.begun(tx) { // the server knows nothing of it
-			c.close(tx, k)
-			continue
-		}
-		p.abandoned = p.abandoned.Delete(number)
-		p.freeing = p.freeing.plus(k.load)
-		c.places.Set(tx, p)
-		s := k.state.Get(tx)
-		s.cancel = &message{tag: tagCancel}
-		k.state.Set(tx, s)
-		c.out.remove(tx, number, &k.question)
-		c.out.put(tx, number, s.cancel)
-	}
-}
-
 // close frees the place of an open call, and drops what it has not written yet.
 func (c *client) close(tx *stm.Tx, k *call) {
 	p, s := c.places.Get(tx), k.state.Get(tx)
 	p.open = p.open.Delete(s.number)
 	p.abandoned = p.abandoned.Delete(s.number)
 	p.used = p.used.minus(k.load)
-	c.out.remove(tx, s.number, &k.question)
+	c.withdraw(tx, k)
 	if s.cancel != nil {
 		p.freeing = p.freeing.minus(k.load)
-		c.out.remove(tx, s.number, s.cancel)
 	}
 	if s.answer != nil { // the other calls of its round keep this one reachable
 		k.state.Set(tx, callState{})
@@ -143,18 +124,19 @@ func (c *client) receive(ctx context.Context, f *frame) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		c.heard.Set(tx, env.Time(tx))
 		if f.tag == tagReady {
-			return c.begin(tx)
+			return c.begin(tx, greetingOf(f.number))
 		}
 		return c.apply(tx, f)
 	})
 }
 
 // begin lets calls use the stream. Before Ready, the peer could still refuse it and lose their questions.
-func (c *client) begin(tx *stm.Tx) error {
+func (c *client) begin(tx *stm.Tx, server greeting) error {
 	if c.ready.Get(tx) {
 		return breach(p2p.Invalid, "a second Ready")
 	}
 	c.ready.Set(tx, true)
+	c.server.Set(tx, server)
 	c.lobby.attach(tx, c)
 	return nil
 }
@@ -168,7 +150,7 @@ func (c *client) apply(tx *stm.Tx, f *frame) (err error) {
 	s := k.state.Get(tx)
 	switch {
 	case f.tag == tagFailure:
-		c.settle(tx, k, Outcome{Err: c.failure(f)}, code(f.data[0]) == codeLate)
+		c.settle(tx, k, Outcome{Err: c.failure(tx, f)}, code(f.data[0]))
 		return nil
 	case f.tag == tagPart:
 		s.answer, err = s.answer.with(f)
@@ -177,33 +159,42 @@ func (c *client) apply(tx *stm.Tx, f *frame) (err error) {
 	case k.written.Get(tx).IsZero():
 		err = breach(p2p.Invalid, "an answer to call %d, before the end of its question", f.number)
 	default:
-		s.answer, err = assemble(f, c.kind.AnswerBytes)
+		s.answer, err = assemble(f)
 	}
 	if err != nil {
 		return err
 	}
-	if !s.answer.whole() {
-		k.state.Set(tx, s)
-		return nil
+	if size := s.answer.size; f.begins() && size > c.kind.AnswerBytes { // the server's build may allow more
+		k.finish(tx, Outcome{Err: fmt.Errorf("%w: it has %d bytes, and this node's AnswerBytes is %d",
+			c.kind.Errors.AnswerTooLarge, size, c.kind.AnswerBytes)})
 	}
-	c.settle(tx, k, Outcome{answer: s.answer}, false)
+	switch {
+	case s.answer.whole():
+		c.settle(tx, k, Outcome{answer: s.answer}, 0)
+	case k.finished.Get(tx):
+		s.answer = s.answer.emptied()
+		k.state.Set(tx, s)
+		c.cancel(tx, k)
+	default:
+		k.state.Set(tx, s)
+	}
 	return nil
 }
 
 // failure returns the error of a Failure. Only this node's own has a text.
-func (c *client) failure(f *frame) error {
-	err := c.kind.errorOf(code(f.data[0]))
+func (c *client) failure(tx *stm.Tx, f *frame) error {
+	err := c.server.Get(tx).serverKind(c.kind).errorOf(code(f.data[0]))
 	if f.text != "" {
 		return fmt.Errorf("%w: %s", err, f.text)
 	}
 	return err
 }
 
-// settle ends a call at its final frame, and passes its place on.
-func (c *client) settle(tx *stm.Tx, k *call, o Outcome, slowReply bool) {
+// settle ends a call at its final frame, and passes its place on. The code of an answer is 0.
+func (c *client) settle(tx *stm.Tx, k *call, o Outcome, failure code) {
 	p, s, now := c.places.Get(tx), k.state.Get(tx), env.Time(tx)
 	oldest, _, _ := p.open.First()
-	ended := sample{took: now.Sub(s.opened), crowd: s.crowd, oldest: s.number == oldest, slowReply: slowReply}
+	ended := sample{took: now.Sub(s.opened), crowd: s.crowd, oldest: s.number == oldest, failure: failure, postponed: s.postponed}
 	if next := c.window.Get(tx).after(ended, now, c.kind.Within); next != c.window.Get(tx) {
 		c.window.Set(tx, next)
 	}

@@ -24,15 +24,16 @@ var (
 type code byte
 
 const (
-	codeFailed      code = 1 // the reply has returned an error
-	codeLate        code = 2 // the reply has not answered in its time
-	codeTooLarge    code = 3 // the answer exceeds Kind.AnswerBytes
-	codeUndecodable code = 4 // the question is no value of its type
-	codeBusy        code = 5 // the limit for public peers is reached
-	codeCancelled   code = 6 // the client has sent Cancel, or cannot be waiting any longer
+	codeFailed       code = 1 // the reply has returned an error
+	codeLate         code = 2 // the reply has not answered in its time
+	codeTooLarge     code = 3 // the answer exceeds Kind.AnswerBytes
+	codeUndecodable  code = 4 // the question is no value of its type
+	codeBusy         code = 5 // the limit for public peers or that of the stream is reached
+	codeCancelled    code = 6 // the client has sent Cancel, or cannot be waiting any longer
+	codeLongQuestion code = 7 // the question exceeds Kind.QuestionBytes
 )
 
-// errorOf returns what a code means to the caller.
+// errorOf returns what a code means to the caller, if k has the limits of the server.
 func (k Kind) errorOf(c code) error {
 	switch c {
 	case codeFailed:
@@ -47,6 +48,8 @@ func (k Kind) errorOf(c code) error {
 		return fmt.Errorf("%w: their limits are %d bytes, and %d for unfinished questions", k.Errors.Busy, publicBytesMax, arrivingBytesMax)
 	case codeCancelled:
 		return errors.New("the peer has given up the call")
+	case codeLongQuestion:
+		return fmt.Errorf("%w: the question exceeds the peer's QuestionBytes, which is lower than this node's", k.Errors.ReplyFailed)
 	}
 	return fmt.Errorf("%w with the unknown code %d", k.Errors.ReplyFailed, c)
 }

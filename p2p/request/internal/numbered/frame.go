@@ -29,6 +29,9 @@ const (
 	partBytes = 32_000
 )
 
+// declineBit in the number of a Cancel gives up only the answer, and lets the reply go on.
+const declineBit = 1 << 63
+
 // frame is the unit in which calls share a stream.
 type frame struct {
 	tag    byte

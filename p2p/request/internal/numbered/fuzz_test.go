@@ -44,6 +44,8 @@ func framesOf(script []byte) []byte {
 			f.data = bytes.Repeat(script[2:3], min(f.size, partBytes))
 		case tagFailure:
 			f.data = script[2:3]
+		case tagCancel:
+			f.number |= uint64(script[2]%2) * declineBit
 		}
 		stream = appendFrame(stream, f)
 	}
@@ -53,6 +55,7 @@ func framesOf(script []byte) []byte {
 func FuzzServer(f *testing.F) {
 	f.Add([]byte{tagQuestion, 1, 1, tagQuestion, 2, 3, tagCancel, 1, 0, tagPart, 2, 1, tagQuestion, 3, 5, tagCancel, 3, 0, tagPart, 3, 2})
 	f.Add([]byte{tagQuestion, 1, 1, tagQuestion, 1, 1})
+	f.Add([]byte{tagQuestion, 1, 1, tagCancel, 1, 1, tagQuestion, 2, 5, tagCancel, 2, 1, tagQuestion, 3, 6, tagPart, 3, 2})
 	f.Add([]byte{tagQuestion, 1, 5, tagPart, 1, 2, 0xff, 0xff, 0xff, 0xff, 0})
 	f.Fuzz(func(t *testing.T, script []byte) {
 		onPipe(t, (*Endpoint).Serve, func(ctx context.Context, p *pipe) {

@@ -11,12 +11,16 @@ type Kind struct {
 	Errors        Errors
 }
 
+// MessageBytesMax bounds Kind.QuestionBytes and Kind.AnswerBytes. With its tag, such a message is the
+// largest that a protocol's table allows.
+const MessageBytesMax = 16<<20 - 1
+
 // Both ends of a stream enforce these limits, so they are part of the protocol.
 const (
 	callsMax = 256      // that are open on one stream
 	bytesMax = 64 << 20 // of their questions, with Kind.AnswerBytes for each; the largest call has 32 MiB
 
-	shortFramesMax = 2 // that follow a Question: its last Part, and a Cancel
+	shortFramesMax = 3 // that follow a Question: its last Part, and a Cancel with and without declineBit
 )
 
 // These limits are a server's own.

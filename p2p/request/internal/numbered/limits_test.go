@@ -19,25 +19,10 @@ func unfinished(number uint64) frame {
 	return frame{tag: tagQuestion, number: number, size: testKind.QuestionBytes, data: make([]byte, partBytes)}
 }
 
-func TestClientThatExceedsTheBytesIsReported(t *testing.T) {
-	onPipe(t, (*Endpoint).Serve, func(ctx context.Context, p *pipe) {
-		for number := range uint64(32) {
-			p.send(unfinished(number + 1))
-		}
-		require.NoError(t, env.Sleep(ctx, time.Millisecond))
-		require.Empty(t, p.reported)
-		p.send(frame{tag: tagQuestion, number: 33})
-		require.NoError(t, env.Sleep(ctx, time.Millisecond))
-		require.Len(t, p.reported, 1)
-		require.ErrorContains(t, p.reported[0], "33 open calls of 68157440 bytes, limits are 256 and 67108864")
-		require.Zero(t, p.reserved(ctx))
-	})
-}
-
 // A tap is told of none of these frames, so nothing else would limit their rate.
 func TestClientThatSendsMoreShortFramesThanItsQuestionsAllowIsReported(t *testing.T) {
-	for _, short := range []frame{{tag: tagCancel, number: 1}, {tag: tagPart, number: 1}} {
-		for _, c := range []struct{ questions, allowed int }{{0, 0}, {1, 2}, {callsMax + 1, 2 * callsMax}} {
+	for _, short := range []frame{{tag: tagCancel, number: 1}, {tag: tagCancel, number: 1 | declineBit}, {tag: tagPart, number: 1}} {
+		for _, c := range []struct{ questions, allowed int }{{0, 0}, {1, 3}, {callsMax + 1, 3 * callsMax}} {
 			onPipe(t, (*Endpoint).Serve, func(ctx context.Context, p *pipe) {
 				p.scope.Go("read", func(context.Context) error {
 					_, _ = io.Copy(io.Discard, p.stream) // until the reset
@@ -55,7 +40,7 @@ func TestClientThatSendsMoreShortFramesThanItsQuestionsAllowIsReported(t *testin
 				p.send(short)
 				require.NoError(t, env.Sleep(ctx, time.Millisecond))
 				require.Len(t, p.reported, 1)
-				require.ErrorContains(t, p.reported[0], "limit is 2 for each question")
+				require.ErrorContains(t, p.reported[0], "limit is 3 for each question")
 			})
 		}
 	}

@@ -13,6 +13,7 @@ import (
 // message is what one side has to send about a call, in one frame or several.
 type message struct {
 	tag   byte
+	bits  uint64 // are added to the number in its frames
 	body  []byte
 	text  string       // see frame
 	taken stm.Var[int] // how many of its frames the writer has taken
@@ -39,6 +40,7 @@ func (m *message) frames() int { return max(1, (len(m.body)+partBytes-1)/partByt
 func (m *message) frame(number uint64, i int) frame {
 	data := m.body[i*partBytes : min((i+1)*partBytes, len(m.body))]
 	last := i == m.frames()-1
+	number |= m.bits
 	if i > 0 {
 		return frame{tag: tagPart, number: number, data: data, last: last}
 	}
@@ -48,12 +50,22 @@ func (m *message) frame(number uint64, i int) frame {
 // turn orders an outbox. Shorter messages go first, so that none waits for a long one. Those of one
 // length go one after the other, since sharing a slow link would make them all late. Every other write
 // begins with the oldest call's message instead, or short ones that fill the link would starve it.
+// Postponed messages come last, and begin one write in postponedEvery for the same reason.
 type turn struct {
-	frames int
-	number uint64
+	postponed bool
+	frames    int
+	number    uint64
 }
 
+const postponedEvery = 8
+
 func (t turn) compare(other turn) int {
+	switch {
+	case t.postponed && !other.postponed:
+		return 1
+	case other.postponed && !t.postponed:
+		return -1
+	}
 	return cmp.Or(cmp.Compare(t.frames, other.frames), cmp.Compare(t.number, other.number))
 }
 
@@ -74,13 +86,19 @@ func newOutbox(s sender) *outbox {
 }
 
 func (o *outbox) put(tx *stm.Tx, number uint64, m *message) {
-	o.waiting.Set(tx, o.waiting.Get(tx).Set(turn{m.frames(), number}, m))
+	o.waiting.Set(tx, o.waiting.Get(tx).Set(turn{false, m.frames(), number}, m))
+}
+
+// postpone lets the other messages go before one that waits.
+func (o *outbox) postpone(tx *stm.Tx, number uint64, m *message) {
+	o.remove(tx, number, m)
+	o.waiting.Set(tx, o.waiting.Get(tx).Set(turn{true, m.frames(), number}, m))
 }
 
 // remove drops what is left of a message.
 func (o *outbox) remove(tx *stm.Tx, number uint64, m *message) {
 	if m.taken.Get(tx) < m.frames() {
-		o.waiting.Set(tx, o.waiting.Get(tx).Delete(turn{m.frames(), number}))
+		o.waiting.Set(tx, o.waiting.Get(tx).Delete(turn{false, m.frames(), number}).Delete(turn{true, m.frames(), number}))
 	}
 }
 
@@ -88,7 +106,7 @@ func (o *outbox) remove(tx *stm.Tx, number uint64, m *message) {
 // once gone returns an error, so that questions can wait for another stream.
 func (o *outbox) drain(ctx context.Context, gone func(*stm.Tx) error, write func([]frame) error) error {
 	var batch []frame
-	yielded, oldestFirst := false, false
+	yielded, writes := false, 0
 	take := func(tx *stm.Tx) ([]frame, error) {
 		waiting := o.waiting.Get(tx).Len()
 		if waiting == 0 {
@@ -97,7 +115,7 @@ func (o *outbox) drain(ctx context.Context, gone func(*stm.Tx) error, write func
 		if !yielded && waiting < o.sender.openCalls(tx) {
 			return batch, nil
 		}
-		return o.take(tx, batch, oldestFirst), gone(tx)
+		return o.take(tx, batch, writes), gone(tx)
 	}
 	for ctx.Err() == nil {
 		taken, err := stm.Atomically(ctx, take)
@@ -115,18 +133,18 @@ func (o *outbox) drain(ctx context.Context, gone func(*stm.Tx) error, write func
 			return err
 		}
 		clear(taken) // an idle stream keeps no message alive
-		batch, oldestFirst = taken[:0], !oldestFirst
+		batch, writes = taken[:0], (writes+1)%postponedEvery
 	}
 	return ctx.Err()
 }
 
 // take appends as many frames as fill one write. A session buffers that much until its Flush.
-func (o *outbox) take(tx *stm.Tx, batch []frame, oldestFirst bool) []frame {
-	waiting := o.waiting.Get(tx)
-	for room := lengthBytes + headBytes + partBytes; waiting.Len() > 0; {
+func (o *outbox) take(tx *stm.Tx, batch []frame, writes int) []frame {
+	for room := lengthBytes + headBytes + partBytes; o.waiting.Get(tx).Len() > 0; {
+		waiting := o.waiting.Get(tx) // written may have added a message
 		next, m, _ := waiting.First()
-		if oldestFirst && len(batch) == 0 {
-			next, m = oldestOf(waiting)
+		if len(batch) == 0 {
+			next, m = firstOf(waiting, writes)
 		}
 		taken := m.taken.Get(tx)
 		f := m.frame(next.number, taken)
@@ -137,20 +155,35 @@ func (o *outbox) take(tx *stm.Tx, batch []frame, oldestFirst bool) []frame {
 		batch = append(batch, f)
 		m.taken.Set(tx, taken+1)
 		if f.last {
-			waiting = waiting.Delete(next)
+			o.waiting.Set(tx, waiting.Delete(next))
 			o.sender.written(tx, next.number)
 		}
 	}
-	o.waiting.Set(tx, waiting)
 	return batch
 }
 
-// oldestOf returns the message with the lowest number.
-func oldestOf(waiting persist.Sorted[turn, *message]) (oldest turn, m *message) {
-	oldest, m, _ = waiting.First()
-	for t, longer := range waiting.From(turn{frames: oldest.frames + 1}) {
-		if t.number < oldest.number {
-			oldest, m = t, longer
+// firstOf returns the message with which a write begins, if so many have gone before.
+func firstOf(waiting persist.Sorted[turn, *message], writes int) (turn, *message) {
+	first, m, _ := waiting.First()
+	if writes%postponedEvery == postponedEvery-1 {
+		if oldest, m := oldestOf(waiting, true); m != nil {
+			return oldest, m
+		}
+	}
+	if writes%2 == 1 {
+		return oldestOf(waiting, first.postponed)
+	}
+	return first, m
+}
+
+// oldestOf returns the message with the lowest number, among the postponed ones or the others, or nil.
+func oldestOf(waiting persist.Sorted[turn, *message], postponed bool) (oldest turn, m *message) {
+	for t, other := range waiting.From(turn{postponed: postponed}) {
+		if t.postponed != postponed {
+			break
+		}
+		if m == nil || t.number < oldest.number {
+			oldest, m = t, other
 		}
 	}
 	return oldest, m

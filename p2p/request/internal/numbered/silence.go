@@ -32,14 +32,22 @@ func (c *client) watch(ctx context.Context, w *wire) error {
 		case !suspected:
 			suspected = true
 			err = ruleOutOtherCauses(ctx, w)
+		case -left < c.serverExcess(ctx): // each round probes the connection
+			suspected = false
+			err = env.Sleep(ctx, min(c.kind.Within, c.serverExcess(ctx)+left))
 		default:
 			err = breach(p2p.Timeout, "it has neither ended a call nor sent %d bytes in %v: %w",
-				partBytes, c.kind.Within, os.ErrDeadlineExceeded)
+				partBytes, c.kind.Within+c.serverExcess(ctx), os.ErrDeadlineExceeded)
 		}
 		if err != nil {
 			return err
 		}
 	}
+}
+
+// serverExcess returns by how much the server's Within exceeds ours. Its replies may take that much longer.
+func (c *client) serverExcess(ctx context.Context) time.Duration {
+	return max(0, c.server.Load(ctx).within-c.kind.Within)
 }
 
 // awaitReady gives up a stream that nobody serves. That is no violation, since the peer owes no answer.

@@ -18,17 +18,20 @@ type sample struct {
 	took      time.Duration // since the call got its place
 	crowd     int           // how many calls were open then, including this one
 	oldest    bool          // no older call is open
-	slowReply bool          // the server says that the reply has run out of time
+	failure   code          // 0 after an answer
+	postponed bool          // its question has let all others go first
 }
 
 // after returns the window after a call has ended.
 func (w window) after(s sample, now time.Time, within time.Duration) window {
 	switch {
-	case s.took > within && !s.slowReply:
+	case s.postponed: // its time says nothing of the link
+	case s.took > within && s.failure != codeLate:
 		return window{min(w.calls, max(1, s.crowd/2)), now}
 	case w.calls == callsMax:
 	case now.Sub(w.shrunkAt) > windowMemory*within:
 		w.calls = callsMax
+	case s.failure == codeCancelled: // its answer has not had to travel
 	case !s.oldest: // a small call may have overtaken the link's queue
 	case s.took <= within*3/8: // twice as many would take three quarters of Within
 		w.calls = max(w.calls, min(2*s.crowd, callsMax))
