@@ -11,12 +11,12 @@ import (
 
 const (
 	root    = "../.."
-	release = "ebed86d8" // v0.8.0
+	release = "583c9f43" // v0.9.0
 )
 
 var (
 	currentFlag  = flag.String("current", "", "cmd/synod of this tree (default: build it)")
-	releasedFlag = flag.String("released", "", "cmd/synod of v0.8.0 (default: build it from git)")
+	releasedFlag = flag.String("released", "", "cmd/synod of v0.9.0 (default: build it from git)")
 )
 
 func check(b *testing.B, err error) {

@@ -1,4 +1,4 @@
-// Package payments measures cmd/synod beside its release v0.8.0, on Linux. In the folder bench:
+// Package payments measures cmd/synod beside its release v0.9.0, on Linux. In the folder bench:
 //
 //	go test -run '^$' -bench . -benchtime 3x ./payments
 //

@@ -68,7 +68,6 @@ func TestNoOlderBlockFollowsOneOfVersion3(t *testing.T) {
 	}
 }
 
-// v0.8.0 relays such a block of a faulty proposer, and must not be blamed.
 func TestBlockOfVersion3WaitsUnderOlderRules(t *testing.T) {
 	c := chainOf(Config{}, 4).underVersion(3)
 	e := c.extend(c.genesis(), 1, 'a')
@@ -95,14 +94,14 @@ func TestMemberOfVersion2DoesNotBuildOnVersion3(t *testing.T) {
 }
 
 // A member with two fifths of the weight goes down for 50 epochs.
-func TestNewNetworksLeakSlowlyAndOldOnesOnRequest(t *testing.T) {
+func TestNetworksLeakSlowlyWithoutACeiling(t *testing.T) {
 	for name, x := range map[string]struct {
 		founded, later host.VersionConfig
 		leaks          bool
 	}{
-		"new":   {},
-		"old":   {founded: host.VersionConfig{Ceiling: new(uint32(0))}, leaks: true},
-		"asked": {founded: host.VersionConfig{Ceiling: new(uint32(2))}, later: host.VersionConfig{Ready: 3}},
+		"new":    {},
+		"old":    {founded: host.VersionConfig{Ceiling: new(uint32(0))}},
+		"capped": {founded: host.VersionConfig{Ceiling: new(uint32(0))}, later: host.VersionConfig{Ceiling: new(uint32(2))}, leaks: true},
 	} {
 		versions := x.founded
 		c := assure.Cluster{Protocol: withSlots(1), Members: 2, Configure: func(_ int, c *host.Config) {

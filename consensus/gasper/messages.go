@@ -105,7 +105,7 @@ func checkBlock(e host.Epoch, f rule.Fact[uint64, block]) error {
 		return fmt.Errorf("gasper: member %d proposes in slot %d, whose proposer is %d", f.Author, f.Slot, want)
 	}
 	if f.Value.slowsLeak() && e.Version < slowLeakFrom {
-		return host.ErrNotYet // v0.8.0 relays it as a malformed block, so the sender is not to blame under any quotient
+		return host.ErrNotYet // this member may switch later, so the sender is not to blame
 	}
 	if version := f.Value.version(); version > e.Version {
 		return fmt.Errorf("gasper: a block of rule version %d under version %d", version, e.Version)

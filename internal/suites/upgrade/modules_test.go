@@ -39,3 +39,15 @@ func TestModulesChainAndJournal(t *testing.T) {
 	})
 	runPow(t, current(pow), site.Dir, `block 3: ["first" "second" "pending"]`)
 }
+
+// Without the release's receipt, the pool would call a payment refused that has run.
+func TestModulesReceipts(t *testing.T) {
+	if !needRelease(t).receipts {
+		t.Skip("this release stores no receipts")
+	}
+	site, _ := recordingtest.Written(t, source, 0, func(site recordingtest.Site) any {
+		run(t, released("receipts"), "-dir", site.Dir, "-write")
+		return nil
+	})
+	require.Equal(t, "own: unsure\nforeign: refused\n", run(t, current("receipts"), "-dir", site.Dir))
+}

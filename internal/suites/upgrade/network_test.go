@@ -61,12 +61,9 @@ func newNetwork(t *testing.T, protocol string) *network {
 }
 
 func (w *network) initTestnet(staking bool) {
-	var flags []string
+	flags := []string{"--consensus", w.protocol}
 	if staking {
 		flags = append(flags, "--epoch-slots", "5")
-	}
-	if *releasedDir == "" { // a release leaves the protocol to the nodes' first start
-		flags = append(flags, "--consensus", w.protocol)
 	}
 	w.init(oldest(testnet), flags...)
 }

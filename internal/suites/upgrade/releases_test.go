@@ -51,18 +51,33 @@ type release struct {
 	rules                           uint32 // the version of the consensus rules with which new networks begin
 	versionedRules                  string // the protocols whose new networks run that version, if it is positive
 	outdatedRules                   string // the protocols whose stored networks are taken to newer rules
-	optionalRules                   string // the protocols that have version 3, which validators must ask for
+	optionalRules                   string // the protocols whose validators must ask for version 3 on an older network
+	foundsRules3                    string // the protocols whose new networks run version 3 in place of rules
 	appVersion                      int    // the newest version with which cmd/synod can found its chain
 	sparse                          bool   // see skipUnrecorded
 	staking                         bool
 	quiet                           bool // init takes --empty-interval
 	savesDeployments                bool // a backup holds the network's Compose or Kubernetes file
 	modules                         bool // examples/pow is recorded
+	receipts                        bool // a pool stores receipts
+	openPayments                    bool // tx records a payment without a name
+	lightTrust                      bool // light saves the validators that it has verified
+	founders                        bool // a service waits for all founders, and a restore raises its index
+	logEras                         bool // the restore of a log begins an era
+	attachments                     bool // examples/rollup is recorded
 	nodeFlags                       string
 }
 
+// firstRules returns the version of the consensus rules with which the release begins a network.
+func (r release) firstRules(protocol string) uint32 {
+	if listed(r.foundsRules3, protocol) {
+		return 3
+	}
+	return r.rules
+}
+
 // newest is the only release whose programs, and whose nodes beside today's, must keep working.
-const newest = "ebed86d8"
+const newest = "583c9f43"
 
 var releases = describeReleases()
 
@@ -112,6 +127,18 @@ func describeReleases() map[string]release {
 	all["a97db00b"] = r
 
 	r.outdatedRules = "gasper mysticeti bullshark"
+	all["ebed86d8"] = r
+
+	r.outdatedRules = ""
+	r.optionalRules = "gasper"
+	r.foundsRules3 = "gasper mysticeti bullshark"
+	r.appVersion = 2
+	r.receipts = true
+	r.openPayments = true
+	r.lightTrust = true
+	r.founders = true
+	r.logEras = true
+	r.attachments = true
 	all[newest] = r
 	return all
 }

@@ -36,6 +36,13 @@ func (w *network) voteForSoon(wallet string) uint64 {
 	}
 }
 
+// awaitUpgrade waits until all nodes have passed the height of an upgrade.
+func (w *network) awaitUpgrade(height uint64) {
+	for w.status(w.nodes[0]).Height <= height {
+		w.awaitHeight(w.status(w.nodes[0]).Height + 10)
+	}
+}
+
 // The release's nodes and wallet vote for version 1. Afterwards two of the four validators retire and
 // stop, which would halt the chain if their delegator's weight stayed.
 func TestSynodVotesAndValidatorsRetire(t *testing.T) {
@@ -43,7 +50,7 @@ func TestSynodVotesAndValidatorsRetire(t *testing.T) {
 	before, after := released(synod), current(synod)
 	w := networkAt(t, newSite(t), "tendermint")
 	n := w.nodes[0]
-	w.init(before, "--consensus", w.protocol, "--epoch-slots", "5")
+	w.init(before, "--consensus", w.protocol, "--epoch-slots", "5", "--app-version", "0")
 	w.start(before, w.nodes...)
 	w.transact(before, n, "bond --from carol --to node3 --amount 5000000")
 
@@ -56,10 +63,7 @@ func TestSynodVotesAndValidatorsRetire(t *testing.T) {
 		w.start(after, next)
 		w.transact(after, n, "send --from bob --to carol --amount 1")
 	}
-	upgradeAt := w.voteForSoon(before)
-	for w.status(n).Height <= upgradeAt {
-		w.awaitHeight(w.status(n).Height + 10)
-	}
+	w.awaitUpgrade(w.voteForSoon(before))
 	w.requirePrefix(n, old)
 
 	for len(w.nodes) > 2 {

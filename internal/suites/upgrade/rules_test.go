@@ -5,7 +5,6 @@ package upgrade
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -14,17 +13,9 @@ import (
 	"github.com/synodkit/synod/internal/testnet/api"
 )
 
-func (l *load) restart(nodes ...*server) {
-	for _, n := range nodes {
-		stop(syscall.SIGTERM, n)
-		l.start(current(testnet), n)
-		l.advance(2)
-	}
-}
-
 // rulesUnasked returns the version to which a network of today's nodes switches by itself.
 func (w *network) rulesUnasked() uint32 {
-	if listed("mysticeti bullshark", w.protocol) {
+	if listed("gasper mysticeti bullshark", w.protocol) {
 		return 3
 	}
 	return 2
@@ -37,27 +28,19 @@ func (w *network) awaitRules(version uint32, nodes ...*server) {
 	}
 }
 
-// askForSlowLeak takes a Gasper network to version 3, which v0.8.0 lacks.
-func (l *load) askForSlowLeak() {
-	await(l.t, "the log names the flag", func() bool { return strings.Contains(readFile(l.t, l.nodes[0].log), "--rules 3") })
-	l.flags = []string{"--rules", "3"}
-	l.restart(l.nodes[:size/2]...)
-	for _, n := range l.nodes {
-		await(l.t, n.name+" knows that half are ready", func() bool { return strings.Contains(l.status(n).RulesAdvice, "not ready: 2") })
-		require.EqualValues(l.t, 2, l.status(n).Rules)
-	}
-	require.Contains(l.t, run(l.t, current(testnet), "status", "--node", l.nodes[0].url()), "all members support rule version 3")
-	l.restart(l.nodes[size/2:]...)
-	l.awaitRules(3, l.nodes...)
-	l.awaitFinality()
+// foundUnderRules2 has the release make the first block under version 2, and stops it.
+func (w *network) foundUnderRules2() {
+	w.flags = []string{"--rules-ceiling", "2"}
+	w.start(released(testnet), w.nodes...)
+	w.awaitHeight(1)
+	stop(syscall.SIGTERM, w.nodes...)
+	w.flags = nil
 }
 
 // switchRules sees a running network of today's nodes from an earlier version to the newest, and stops it.
 func (l *load) switchRules(stored []api.Block) {
 	l.awaitRules(l.rulesUnasked(), l.nodes...)
-	if l.protocol == "gasper" {
-		l.askForSlowLeak()
-	}
+	l.awaitFinality()
 	l.bondUpTo(1200)
 	l.bondUpTo(1300)
 	l.advance(5)
@@ -72,6 +55,7 @@ func TestStoredRules3(t *testing.T) {
 	forEach(t, needRelease(t).optionalRules, func(t *testing.T, protocol string) {
 		w, blocks := writtenNetwork(t, protocol, func(w *network) []api.Block {
 			w.initTestnet(true)
+			w.foundUnderRules2()
 			w.flags = []string{"--rules", "3"}
 			w.start(released(testnet), w.nodes...)
 			for _, n := range w.nodes {

@@ -75,11 +75,11 @@ func (c *cluster) start(binary string, servers ...*server) {
 }
 
 // newClient starts a process that reaches the members over the service's wire protocol. It sets Quorum
-// if its flag -consensus names a Byzantine protocol, and otherwise neither that nor Pinned.
-func (c *cluster) newClient(binary string, flags ...string) *server {
+// under a Byzantine protocol.
+func (c *cluster) newClient(binary string) *server {
 	dir := c.t.TempDir()
 	client := newServer(c.t, "client "+binary, testport.Reserve(c.t, 1))
-	c.own[client] = append(flags, "-dir", dir)
+	c.own[client] = []string{"-dir", dir}
 	c.start(binary, client)
 	return client
 }
@@ -175,8 +175,8 @@ func TestServiceDirectoriesAndBackups(t *testing.T) {
 	})
 }
 
-// Clients of both versions write throughout, and their history must be linearizable. Under a Byzantine protocol the
-// release has a Quorum client and an unpinned one. Each member misses more than the others' logs keep.
+// Clients of both versions write throughout, and their history must be linearizable.
+// Each member misses more than the others' logs keep.
 // The cluster keeps the release's format until its last member is upgraded.
 func TestServiceRollingUpgrade(t *testing.T) {
 	r := needPrograms(t)
@@ -187,7 +187,7 @@ func TestServiceRollingUpgrade(t *testing.T) {
 
 func testServiceRollingUpgrade(t *testing.T, r release, c *cluster) {
 	c.start(released(counters), c.members...)
-	clients := []*server{c.newClient(released(counters)), c.newClient(current(counters)), c.newClient(released(counters), "-consensus", "raft")}
+	clients := []*server{c.newClient(released(counters)), c.newClient(current(counters))}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	load, ctx := errgroup.WithContext(ctx)

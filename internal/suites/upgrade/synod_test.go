@@ -13,7 +13,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/api"
 )
 
-const synod = "synod" // cmd/synod, a chain with staking under Rules 1
+const synod = "synod" // cmd/synod, a chain with staking
 
 func TestSynodCommands(t *testing.T) {
 	needNewest(t)
@@ -60,6 +60,30 @@ func TestSynodStakeVersion1(t *testing.T) {
 	w.start(oldest(synod), w.nodes[1:]...)
 	w.transact(current(synod), upgraded, "send --from bob --to carol --amount 1")
 	require.Equal(t, size-1, w.seats(upgraded))
+}
+
+// A chain that has migrated to Rules 2 keeps them, and blocks need nodes of both versions.
+func TestSynodRules2AfterMigration(t *testing.T) {
+	if needRelease(t).appVersion < 2 {
+		t.Skip("this release lacks version 2 of the ledger")
+	}
+	w, blocks := writtenNetwork(t, "tendermint", func(w *network) []api.Block {
+		w.init(released(synod), "--consensus", w.protocol, "--epoch-slots", "5", "--app-version", "1")
+		w.start(released(synod), w.nodes...)
+		w.transact(released(synod), w.nodes[0], "bond --from carol --to node1 --amount 5000000")
+		w.awaitUpgrade(w.voteForSoon(released(synod)))
+		blocks := w.chain(w.nodes[0])
+		w.awaitHeight(uint64(len(blocks)) + 2)
+		stop(syscall.SIGKILL, w.nodes[:size/2]...)
+		stop(syscall.SIGTERM, w.nodes[size/2:]...)
+		return blocks
+	})
+	upgraded := w.nodes[0]
+	w.start(current(synod), w.nodes[:size/2]...)
+	w.requirePrefix(upgraded, blocks)
+	w.start(oldest(synod), w.nodes[size/2:]...)
+	w.transact(current(synod), upgraded, "unbond --from carol --validator node1 --shares 1000000")
+	require.EqualValues(t, 2, getJSON[struct{ Rules int }](upgraded, "/ledger").Rules)
 }
 
 func (w *network) seats(n *server) int {
@@ -116,9 +140,12 @@ func (w *network) storeStake() (s storedStake) {
 // Half of the nodes are upgraded, so each further block needs both versions to sign for the same era
 // and root. Clients use the nodes of the other version. On a recording, today's program takes both sides.
 func TestSynodStakeAndEra(t *testing.T) {
-	needRelease(t)
+	protocols := "tendermint jolteon"
+	if needRelease(t).logEras {
+		protocols += " raft"
+	}
 	before, after := oldest(synod), current(synod)
-	forEach(t, "tendermint jolteon", func(t *testing.T, protocol string) {
+	forEach(t, protocols, func(t *testing.T, protocol string) {
 		w, stored := writtenNetwork(t, protocol, (*network).storeStake)
 		upgraded, old := w.nodes[0], w.nodes[size-1]
 		recordingtest.Copy(t, w.path("node1"), w.path("copy"))

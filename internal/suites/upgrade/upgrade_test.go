@@ -19,7 +19,7 @@ import (
 func (w *network) requireRules(n *server) {
 	w.t.Helper()
 	if r := releases[*commit]; listed(r.versionedRules, w.protocol) {
-		w.awaitRules(r.rules, n)
+		w.awaitRules(r.firstRules(w.protocol), n)
 	}
 }
 
@@ -44,14 +44,14 @@ func TestRollingUpgrade(t *testing.T) {
 	forEach(t, r.shapes, func(t *testing.T, protocol string) {
 		w := newNetwork(t, protocol)
 		w.start(released(testnet), w.nodes...)
-		w.upgradeUnderLoad(r.rules)
+		w.upgradeUnderLoad(r.firstRules(protocol), w.rulesUnasked())
 		w.replayOnNewNode(current(testnet))
 		stop(syscall.SIGTERM, w.nodes...)
 	})
 }
 
-// The newest release keeps a network on the rules with which it was founded, so today's nodes must vote under
-// those until they have a quorum. Version 1 runs only with -long.
+// A ceiling keeps a network on the rules with which it was founded, so today's nodes must vote under those
+// beside the release's. Version 1 runs only with -long.
 func TestRollingUpgradeUnderOlderRules(t *testing.T) {
 	r, founded := needPrograms(t), []uint32{0}
 	if long.On() {
@@ -64,21 +64,28 @@ func TestRollingUpgradeUnderOlderRules(t *testing.T) {
 				w := newNetwork(t, protocol)
 				w.flags = []string{"--rules-ceiling", fmt.Sprint(version)}
 				w.start(released(testnet), w.nodes...)
-				w.awaitHeight(1)
-				stop(syscall.SIGTERM, w.nodes...)
-				w.flags = nil
-				w.start(released(testnet), w.nodes...)
-				w.upgradeUnderLoad(version)
+				w.upgradeUnderLoad(version, version)
 				stop(syscall.SIGTERM, w.nodes...)
 			})
 		}
 	})
 }
 
+// The release takes version 3 only on request. Today's nodes take it unasked, and the release's must follow.
+func TestRollingUpgradeSwitchesRules(t *testing.T) {
+	forEach(t, needPrograms(t).optionalRules, func(t *testing.T, protocol string) {
+		w := newNetwork(t, protocol)
+		w.foundUnderRules2()
+		w.start(released(testnet), w.nodes...)
+		w.upgradeUnderLoad(2, 3)
+		stop(syscall.SIGTERM, w.nodes...)
+	})
+}
+
 // upgradeUnderLoad replaces one node of the release after the other. A quorum is three of the four nodes.
 // So finality with two of each version, or with one node down, shows that old and new nodes vote together.
 // The restart that completes a quorum switches the rules, also on a node of the release.
-func (w *network) upgradeUnderLoad(founded uint32) {
+func (w *network) upgradeUnderLoad(founded, switched uint32) {
 	quorum := size - 1
 	if w.protocol == "snowman" { // its default parameters need all four
 		quorum = size
@@ -97,7 +104,7 @@ func (w *network) upgradeUnderLoad(founded uint32) {
 		case i+1 < quorum:
 			w.awaitRules(founded, w.nodes...)
 		default:
-			w.awaitRules(w.rulesUnasked(), w.nodes...)
+			w.awaitRules(switched, w.nodes...)
 		}
 		if i == 1 { // two nodes of each version
 			l.bursts()

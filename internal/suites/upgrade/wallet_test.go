@@ -39,8 +39,8 @@ func (w *network) pay(tree func(string) string, language, payment string) string
 	return string(out)
 }
 
-// interruptPayment kills the release's wallet once the node has its transaction, before any answer arrives.
-func (w *network) interruptPayment(language, payment string) {
+// interruptPayment kills a wallet once the node has its transaction, before any answer arrives.
+func (w *network) interruptPayment(commandFor func(url string) []string) {
 	var sent atomic.Bool
 	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: w.nodes[0].address})
 	proxy := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
@@ -53,7 +53,7 @@ func (w *network) interruptPayment(language, payment string) {
 		<-r.Context().Done()
 	}))
 	w.t.Cleanup(proxy.Close)
-	args := w.walletCommand(released, language, proxy.URL, payment)
+	args := commandFor(proxy.URL)
 	wallet := newServer(w.t, "wallet", 0)
 	wallet.start(args[0], args[1:]...)
 	await(w.t, "the wallet sends", sent.Load)
@@ -70,10 +70,10 @@ func TestSynodWalletJournals(t *testing.T) {
 	forEach(t, "go js", func(t *testing.T, language string) {
 		w, outcome := writtenNetwork(t, "tendermint", func(w *network) string {
 			w.nodes = w.nodes[:1]
-			w.init(released(synod))
+			w.init(released(synod), "--app-version", "0") // the only one that the Go wallet has
 			w.start(released(synod), w.nodes...)
 			outcome := w.pay(released, language, "finished")
-			w.interruptPayment(language, "open")
+			w.interruptPayment(func(url string) []string { return w.walletCommand(released, language, url, "open") })
 			await(t, "the open payment runs", func() bool { return w.paid() == "2" })
 			stop(syscall.SIGTERM, w.nodes...)
 			return outcome
@@ -85,6 +85,39 @@ func TestSynodWalletJournals(t *testing.T) {
 		w.pay(current, language, "new")
 		require.Equal(t, "4", w.paid())
 	})
+}
+
+// A command that could not read the release's open payment would pay it again.
+func TestSynodOpenPayment(t *testing.T) {
+	if !needRelease(t).openPayments {
+		t.Skip("this release has no recording of an open payment")
+	}
+	w, _ := writtenNetwork(t, "tendermint", func(w *network) any {
+		w.nodes = w.nodes[:1]
+		w.init(released(synod))
+		w.start(released(synod), w.nodes...)
+		w.pay(released, "js", "first") // tx refuses a hexadecimal address that has no account
+		w.interruptPayment(func(url string) []string { return w.sendCommand(released(synod), url) })
+		await(t, "the open payment runs", func() bool { return w.paid() == "2" })
+		stop(syscall.SIGTERM, w.nodes...)
+		return nil
+	})
+	w.start(current(synod), w.nodes[0])
+	args := w.sendCommand(current(synod), w.nodes[0].url())
+	if out, err := command(t, args[0], args[1:]...).CombinedOutput(); err != nil {
+		require.Contains(t, string(out), "--again") // once the payment's block is ten minutes old
+	}
+	require.Equal(t, "2", w.paid())
+	run(t, args[0], append(args[1:], "--again")...)
+	require.Equal(t, "3", w.paid())
+}
+
+// sendCommand returns the command line for a payment without a name.
+func (w *network) sendCommand(binary, url string) []string {
+	return []string{
+		binary, "tx", "send", "--from", "alice", "--to", walletPayee, "--amount", "1",
+		"--wait", "--timeout", giveUpAfter.String(), "--home", w.dir, "--node", url,
+	}
 }
 
 func TestSynodJavaScriptExports(t *testing.T) {
