@@ -57,6 +57,8 @@ func (n fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		body = n.consensus
 	case r.URL.Path == "/ledger" && n.records != nil:
 		body = api.Ledger{Tables: []string{recordTable}}
+	case r.URL.Path == "/ledger":
+		body = api.Ledger{}
 	case isQuery:
 		first, _ := strconv.Atoi(strings.TrimPrefix(query, ":"))
 		body = api.Value{Value: n.page(first)}
