@@ -63,6 +63,7 @@ type honestPair struct {
 	random  *rand.Rand
 	common  request.Kind[errand, []byte] // of both, unless their limits differ
 	nodes   map[p2p.PeerID]honestNode
+	replies errands // only answers and counts
 	history []string
 	blamed  error // the first violation that either has reported
 }
@@ -92,7 +93,7 @@ func (h *honestPair) start(ctx context.Context, id p2p.PeerID) error {
 	}
 	return h.scope.Daemon(ctx, string(id), func(ctx context.Context, ready func()) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-			e, err := request.NewEndpoint(ctx, s, network, kind, new(errands).reply)
+			e, err := request.NewEndpoint(ctx, s, network, kind, h.replies.reply)
 			if err != nil {
 				return err
 			}

@@ -141,9 +141,13 @@ func (h *honestPair) recovers(ctx context.Context) error {
 		return err
 	}
 	t := traffic{Callers: h.PerSecond, Timeout: 3 * time.Second, Duration: 15 * time.Second}
+	before := h.replies.finished
 	answers, err := h.run(ctx, t, h.usualCall())
 	if err != nil {
 		return fmt.Errorf("a moderate load gets %d answers, and: %w", answers, err)
+	}
+	if h.Quorum && h.Up > 0 { // the questions of earlier quorums are still owed, and take a share of the link
+		answers = h.replies.finished - before
 	}
 	return h.checkRate(t, answers, 0.75)
 }
