@@ -34,7 +34,12 @@ const steadyPackages = `bufio bytes cmp container/* context embed errors fmt io 
 
 // harmlessNames are the exceptions within packages that are reported.
 const harmlessNames = `unicode.IsSpace unicode.IsControl unicode.ASCII_Hex_Digit os.Stdout os.Stderr
-	crypto/ecdsa.Verify* crypto/ecdsa.ParseUncompressedPublicKey crypto/rsa.Verify*`
+	crypto/ecdsa.Verify* crypto/ecdsa.ParseUncompressedPublicKey crypto/rsa.Verify* uuid.UUID.String`
+
+// isUnsteady reports whether a package is a standard one whose results may change. It accepts nil.
+func (p *program) isUnsteady(pkg *types.Package) bool {
+	return pkg != nil && p.standard[pkg.Path()] && !isAny(pkg.Path(), steadyPackages)
+}
 
 // faultOf returns why a function, a variable or a constant may differ between nodes, or nothing.
 func faultOf(name string) string {
@@ -47,7 +52,7 @@ func faultOf(name string) string {
 	case isAnyOf(name, "time", "Local Unix* Parse LoadLocation Time.Local Time.Unmarshal* Time.GobDecode"):
 		return zone
 	case isGlobalRandomness(name),
-		isAny(name, "crypto/rand.* hash/maphash.* crypto/ed25519.GenerateKey crypto/elliptic.GenerateKey"),
+		isAny(name, "crypto/rand.* hash/maphash.* uuid.New* crypto/ed25519.GenerateKey crypto/elliptic.GenerateKey"),
 		name == "crypto/cipher.NewGCMWithRandomNonce",
 		isAnyOf(name, "github.com/google/uuid", "New NewString NewRandom NewUUID NewV6 NewV7"),
 		isAnyOf(name, synod+"/env", "Rand Choose Fault"):
@@ -107,7 +112,7 @@ func (c *checker) checkName(id *ast.Ident) {
 			return
 		}
 	case *types.Func, *types.Var:
-		if why == "" && o.Pkg() != nil && c.standard[o.Pkg().Path()] && !isAny(o.Pkg().Path(), steadyPackages) {
+		if why == "" && c.isUnsteady(o.Pkg()) {
 			why = library
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 const (
 	errorText     = "may change with the release of Go or of a library: write a text of your own"
+	libraryText   = "may print differently in another release of Go: convert it, as in []byte(raw), or print its parts"
 	address       = "prints an address in memory: print the value or its fields"
 	chosenFormat  = "may hold the verb %q, which depends on the release of Go: use a constant"
 	chosenPattern = "may mean something else in another release of Go: use a constant"
@@ -72,6 +73,8 @@ func (t textSearch) faults(call *ast.CallExpr) []finding {
 	switch name := t.name(call.Fun); {
 	case strings.HasSuffix(name, ".Error") && len(call.Args) == 0:
 		failure = t.receiver(call.Fun)
+	case name == "fmt.Stringer.String" && len(call.Args) == 0: // checkName sees only the interface
+		return t.verbFaults(call, "%s", t.receiver(call.Fun))
 	case name == synod+"/service.Reject":
 		failure = call.Args[0]
 	case !isAny(name, "append fmt.Sscan* fmt.Fscan* fmt.Scan*"):
@@ -196,6 +199,8 @@ func (t textSearch) verbFaults(call *ast.CallExpr, verb string, value ast.Expr) 
 	kind := verb[len(verb)-1]
 	quotes := kind == 'q' && !strings.Contains(verb, "+") || (kind == 'v' || kind == 'U') && strings.Contains(verb, "#")
 	switch {
+	case kind == 'T' && t.hasUnsteadyName(t.typeOf(value)):
+		return []finding{{call, verb, libraryText}}
 	case kind == 'T':
 		return nil
 	case quotes && !t.isASCII(value):
@@ -217,7 +222,7 @@ func (t textSearch) verbFaults(call *ast.CallExpr, verb string, value ast.Expr) 
 		if isError(t.typeOf(content)) && !t.hasSteadyText(content) {
 			return []finding{{value, "the text of an error", errorText}}
 		}
-		p := printer{callsMethods: strings.IndexByte("vsqxXw", kind) >= 0, seen: map[printed]bool{}}
+		p := printer{program: t.program, callsMethods: strings.IndexByte("vsqxXw", kind) >= 0, seen: map[printed]bool{}}
 		if why := p.fault(printed{t.typeOf(content), true, true}); why != "" {
 			return []finding{{value, types.ExprString(value), why}}
 		}
