@@ -26,7 +26,7 @@
 //   - io: files, sockets, processes, HTTP, databases, printing, logging. A writer in memory is fine, and so is one that is
 //     a parameter of the body, unless its type says that it is a file, a connection or a response.
 //   - time: the clock, sleeping, timers, deadlines. In a body env.Time and env.Reached are these.
-//   - rand: math/rand, crypto/rand, env.Rand and env.Choose; not a generator that the body has made from a seed.
+//   - rand: math/rand, crypto/rand, uuid.New, env.Rand and env.Choose; not a generator that the body has made from a seed.
 //   - nested: stm.Atomically, Do, Query, Watch, Poll, Var.Load, and what begins a transaction of its own.
 //   - wait: a function of a package beside stm that takes a context and no Tx: it may block, or begin a transaction.
 //   - rerun: a change of a captured variable that depends on what it held: x = append(x, ...), x++, x += ..., x = f(x),

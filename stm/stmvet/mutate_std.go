@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// jsonValue is also the type of json.RawMessage.
+const jsonValue = "encoding/json/jsontext.Value"
+
 // standard evaluates a builtin, or a function of the standard library that writes or copies.
 func (f *flow) standard(call *ast.CallExpr, receiver location, args []*sharing) (result *sharing, ok bool) {
 	first := nth(args, 0)
@@ -36,8 +39,14 @@ func (f *flow) standard(call *ast.CallExpr, receiver location, args []*sharing) 
 	case "container/heap.Init", "container/heap.Push", "container/heap.Pop", "container/heap.Fix", "container/heap.Remove":
 		f.changesHeap(call, first)
 		return nil, true
-	case "encoding/json.Unmarshal":
+	case "encoding/json.Unmarshal", "encoding/json/v2.Unmarshal", "encoding/json/v2.UnmarshalRead", "encoding/json/v2.UnmarshalDecode":
 		f.changes(call, 1, nth(args, 1))
+	case "encoding/json.Decoder.Decode":
+		f.changes(call, 0, first)
+	case jsonValue + ".Compact", jsonValue + ".Indent", jsonValue + ".Format", jsonValue + ".Canonicalize":
+		if receiver.value.shared() { // they write into the old bytes
+			f.written(receiver.value, call, types.ExprString(call.Fun), "change a copy from Clone, and Set that", nil)
+		}
 	case "new":
 		return holding(pointee, first), true
 	case "sort.Reverse":
@@ -60,7 +69,7 @@ func (f *flow) standard(call *ast.CallExpr, receiver location, args []*sharing) 
 	}
 	pkg, _, _ := strings.Cut(name, ".")
 	switch {
-	case (pkg == "fmt" || pkg == "strconv" || pkg == "encoding/binary") && strings.Contains(name, ".Append"):
+	case (pkg == "fmt" || pkg == "strconv" || pkg == "encoding/binary" || pkg == "encoding/json/jsontext") && strings.Contains(name, ".Append"):
 		return f.appends(call, first), true
 	case pkg == "encoding/binary" && strings.Contains(name, ".Put"):
 		f.changes(call, 0, first)

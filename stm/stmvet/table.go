@@ -29,6 +29,9 @@ time    ~/env        Sleep NewTimer WithTimeout AfterFunc : wait with tx.Check(e
 rand    math/rand    * -New -NewSource -NewZipf ^Rand.*
 rand    math/rand/v2 * -New -NewPCG -NewChaCha8 -NewZipf ^Rand.* ^PCG.* ^ChaCha8.*
 rand    crypto/rand  *
+rand    crypto/mldsa GenerateKey
+rand    crypto/mlkem GenerateKey*
+rand    uuid         New*
 rand    ~/env        Rand Choose
 
 lock    sync         Mutex.* RWMutex.* WaitGroup.* -WaitGroup.Go Cond.* Once.* Locker.*
@@ -61,6 +64,9 @@ io      io           ^Copy ^CopyN ^CopyBuffer ^WriteString ^ReadAll ^ReadFull ^R
 io      log          Print* Fatal* Panic* Output Logger.Print* Logger.Fatal* Logger.Panic* Logger.Output
 io      log/slog     Debug* Info* Warn* Error* Log* Logger.Debug* Logger.Info* Logger.Warn* Logger.Error* Logger.Log*
 io      bufio        ^Writer.Write* ^Writer.Flush ^Writer.ReadFrom ^Reader.Read* ^Reader.Discard ^Reader.WriteTo ^Scanner.Scan
+io      encoding/json          ^Encoder.Encode ^Decoder.Decode ^Decoder.Token
+io      encoding/json/v2       ^MarshalWrite ^MarshalEncode ^UnmarshalRead ^UnmarshalDecode
+io      encoding/json/jsontext ^Encoder.Write* ^Decoder.Read* ^Decoder.SkipValue
 
 rerun   sync/atomic  ^Add* ^Int32.Add ^Int64.Add ^Uint32.Add ^Uint64.Add ^Uintptr.Add
 rerun   strings      ^Builder.Write*

@@ -5,10 +5,13 @@ import (
 	"container/heap"
 	"container/list"
 	"context"
+	"crypto/mldsa"
+	"crypto/mlkem"
 	"math/rand"
 	v2 "math/rand/v2"
 	"sync/atomic"
 	"time"
+	"uuid"
 
 	"golang.org/x/sync/errgroup"
 
@@ -59,6 +62,14 @@ func generators(tx *stm.Tx) {
 	captured.rand.Int()      // want `\[rand\]`
 	captured.pcg.Uint64()    // want `\[rand\]`
 	captured.chacha.Uint64() // want `\[rand\]`
+}
+
+func keysAndIDs(tx *stm.Tx) {
+	mldsa.GenerateKey(mldsa.MLDSA44()) // want `\[rand\]`
+	mlkem.GenerateKey768()             // want `\[rand\]`
+	uuid.New()                         // want `\[rand\]`
+	uuid.NewV7()                       // want `\[rand\]`
+	uuid.Parse(uuid.Nil().String())
 }
 
 func changes(tx *stm.Tx) {
