@@ -19,7 +19,7 @@ const (
 )
 
 // batching returns the options that replace the SDK's own reading of three variables. It would panic at a
-// negative or huge size, and spin at a negative delay.
+// negative or huge size, drop spans at a size of zero, and spin at a delay that is not positive.
 func batching(warn func(error)) []sdk.BatchSpanProcessorOption {
 	delay := numberFromEnv("OTEL_BSP_SCHEDULE_DELAY", exportEveryMillis, math.MaxInt32, warn)
 	queue := numberFromEnv("OTEL_BSP_MAX_QUEUE_SIZE", queuedMax, sizeMax, warn)
@@ -38,8 +38,8 @@ func numberFromEnv(name string, fallback, limit int, warn func(error)) int {
 		return fallback
 	}
 	n, err := strconv.Atoi(text)
-	if err != nil || n < 0 || n > limit {
-		warn(fmt.Errorf("%s is %.40q, want a number from 0 to %d; using %d", name, text, limit, fallback))
+	if err != nil || n < 1 || n > limit {
+		warn(fmt.Errorf("%s is %.40q, want a number from 1 to %d; using %d", name, text, limit, fallback))
 		return fallback
 	}
 	return n

@@ -103,7 +103,7 @@ func TestOnlyABadFlagStopsTheNode(t *testing.T) {
 
 func TestUnusableBatchingIsOnlyAWarning(t *testing.T) {
 	for _, name := range []string{"OTEL_BSP_MAX_QUEUE_SIZE", "OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "OTEL_BSP_SCHEDULE_DELAY"} {
-		for _, value := range []string{"-1", "999999999999999999", "many"} {
+		for _, value := range []string{"0", "-1", "999999999999999999", "many"} {
 			t.Run(name+"="+value, func(t *testing.T) {
 				t.Setenv(name, value)
 				address, requests := receiver(t, http.StatusOK)
