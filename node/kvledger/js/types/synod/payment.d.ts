@@ -40,7 +40,13 @@ export declare class Payment {
      */
     constructor(node: Connection, journal: Journal, key: Key, action: string, args: Args, terms: SendOptions, signal: AbortSignal);
     run(): Promise<Outcome>;
-    complete(): Promise<Outcome>;
+    /**
+     * Takes the payment's shared lock, and completes the payment. New payments of a key begin one at a time, so each
+     * waits for that before it takes its lock. Otherwise a payout holds thousands, and Node scans them at each step.
+     */
+    start(): Promise<Outcome>;
+    /** @param {() => void} admitNext Lets the key's next new payment start. */
+    complete(admitNext: () => void): Promise<Outcome>;
     /**
      * Forgets what was learned from blocks that a restore of the chain has lost. The payment keeps its nonce,
      * since its signed forms are valid on the restored chain too.
