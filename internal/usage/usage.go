@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/textfile"
@@ -14,6 +15,7 @@ import (
 // Execute is root.ExecuteContextC. Call it once, after all else is set on root.
 func Execute(ctx context.Context, root *cobra.Command) (*cobra.Command, error) {
 	fitHelp(root)
+	shortenSwitches(root)
 	root.SetFlagErrorFunc(explainFlag)
 	cmd, err := root.ExecuteContextC(ctx)
 	stderr := root.ErrOrStderr()
@@ -39,5 +41,19 @@ func fitHelp(root *cobra.Command) {
 		write(cmd, args)
 		root.SetOut(out)
 		fmt.Fprint(out, display.Help(out, text.String()))
+	})
+}
+
+// shortenSwitches makes the help list a switch as --json, where pflag writes --json[=true|false].
+// That happens when the list is written, because cobra adds --help and some commands only as it runs.
+func shortenSwitches(root *cobra.Command) {
+	write := root.UsageFunc()
+	root.SetUsageFunc(func(cmd *cobra.Command) error {
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			if f.Value.Type() == "bool" {
+				f.Value = struct{ pflag.Value }{f.Value} // hides the method IsBoolFlag, by which pflag decides
+			}
+		})
+		return write(cmd)
 	})
 }

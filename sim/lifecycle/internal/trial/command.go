@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/internal/decimal"
-	"github.com/synodkit/synod/internal/textfile"
+	"github.com/synodkit/synod/internal/usage"
 )
 
 const (
@@ -74,7 +74,8 @@ func Command(ctx context.Context, program string, subjects []Subject, args []str
 	cmd.SetArgs(append([]string{}, args...)) // with nil, cobra reads os.Args
 	cmd.SetOut(out)
 	cmd.SetErr(out)
-	return textfile.Explain(cmd.ExecuteContext(ctx))
+	_, err := usage.Execute(ctx, cmd)
+	return err
 }
 
 func (c *command) complete(subjects []Subject, given func(flag string) bool) (err error) {
