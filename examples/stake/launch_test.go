@@ -159,7 +159,24 @@ func TestUpSaysThatTestAccountsHaveNothing(t *testing.T) {
 	var out strings.Builder
 	const line = upLine + "--until-block 2 --nodes 1 --genesis-data holders.csv"
 	require.NoError(t, testnet.Run(t.Context(), f.app.Spec(), strings.Fields(line), &out, io.Discard))
-	require.Contains(t, out.String(), "gives alice nothing")
+	require.Contains(t, out.String(), "these accounts hold no tokens")
+}
+
+func TestUpSuggestsAPayerWithTokensAfterAnExport(t *testing.T) {
+	f := newFounder(t)
+	banner := func(dir string) string {
+		var out strings.Builder
+		line := upLine + "--until-block 2 --nodes 1 --data-dir " + dir
+		require.NoError(t, testnet.Run(t.Context(), f.app.Spec(), strings.Fields(line), &out, io.Discard))
+		return out.String()
+	}
+	require.Contains(t, banner("old"), "--from alice --to bob")
+	f.export("old")
+	f.run("init --out new --nodes 1 --consensus tendermint --slot 50ms --state old.state")
+	require.Regexp(t, `(?s)these accounts hold no tokens.*HOLDER\.key.*--from HOLDER --to alice`, banner("new"))
+
+	require.NoError(t, os.Rename(home.AccountFile("old", "bob"), home.AccountFile("new", "dora")))
+	require.Contains(t, banner("new"), "--from dora --to alice")
 }
 
 func TestGenesisIsTried(t *testing.T) {

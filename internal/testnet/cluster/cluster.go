@@ -89,7 +89,10 @@ func (c *Cluster) supervise(ctx context.Context, i int) error {
 			return c.update(ctx, i, func(m *member) { m.instance, m.Address, m.State = in, in.Address, Running })
 		}
 		exit, err := c.driver(ctx, launch)
-		if m := c.members[i].Load(ctx); ctx.Err() != nil || !m.killed && !m.armed || errors.As(err, new(*registry.PanicError)) {
+		m := c.members[i].Load(ctx)
+		hasRun := m.Address != "" // otherwise Start would return a network that lacks the node
+		expected := m.killed || m.armed || exit.FromOutside && hasRun
+		if ctx.Err() != nil || !expected || errors.As(err, new(*registry.PanicError)) {
 			return cmp.Or(err, ctx.Err(), fmt.Errorf("the node ended by itself: %s", exit.How))
 		}
 		if err != nil {
@@ -117,7 +120,7 @@ func (c *Cluster) ended(tx *stm.Tx, i int, exit Exit) {
 	m, n := c.members[i].Get(tx), c.Node(tx, i)
 	n.State, n.Exit, n.URL, n.Peers, n.PID, n.Stall = Failed, exit, "", 0, 0, ""
 	n.Health, n.Attachment.Failure = health.Condition{}, ""
-	if m.killed {
+	if m.killed || exit.FromOutside && !m.armed {
 		n.State = Stopped
 	}
 	c.members[i].Set(tx, member{Node: n, instance: Instance{Endpoints: m.instance.Endpoints}, violations: c.Violations(tx, i)})

@@ -61,8 +61,8 @@ func (c *Cluster) kill(ctx context.Context, i int, in Instance) error {
 	if in.Kill == nil {
 		return nil
 	}
-	// A fail point may have ended the node meanwhile.
-	if err := cmp.Or(c.update(ctx, i, func(m *member) { m.killed = m.State != Failed }), in.Kill(ctx)); err != nil {
+	// A fail point or a signal from outside may have ended the node meanwhile.
+	if err := cmp.Or(c.update(ctx, i, func(m *member) { m.killed = m.State != Failed && m.State != Stopped }), in.Kill(ctx)); err != nil {
 		return err
 	}
 	return c.await(ctx, i, Stopped, Failed)
@@ -79,8 +79,20 @@ func (c *Cluster) Restart(ctx context.Context, i int) error {
 		if err != nil {
 			return err
 		}
-		return c.await(ctx, i, Running)
+		return c.awaitStart(ctx, i)
 	}, Running, Paused, Stopped, Failed)
+}
+
+// awaitStart waits until a node answers. It fails if the node is stopped from outside meanwhile.
+func (c *Cluster) awaitStart(ctx context.Context, i int) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		m := c.members[i].Get(tx)
+		if m.State == Stopped {
+			return fmt.Errorf("%s was stopped while it started: %s", m.Name, m.Exit.How)
+		}
+		tx.Check(m.State == Running)
+		return nil
+	})
 }
 
 // Add starts a node for the first time, and waits until it answers.

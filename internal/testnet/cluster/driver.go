@@ -34,6 +34,9 @@ type Endpoints struct {
 type Exit struct {
 	Killed bool // without a chance to shut down
 	How    string
+
+	// FromOutside says that somebody else has stopped the node. It then stays down, and the network goes on.
+	FromOutside bool
 }
 
 // Instance is a running incarnation.

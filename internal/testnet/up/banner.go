@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/synodkit/synod/internal/testnet/cluster"
@@ -59,8 +60,8 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 		return err
 	}
 	fmt.Fprintln(out, "\naccounts")
-	advice := "try this in another terminal"
-	for i, a := range r.home.Accounts {
+	var balances []uint64
+	for _, a := range r.home.Accounts {
 		has, err := first.Account(ctx, r.app.Address(a.Key.Public()))
 		if err != nil {
 			return err
@@ -70,17 +71,28 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 		} else {
 			fmt.Fprintf(out, "  %-6s %s %d\n", a.Name, has.Address, has.Balance)
 		}
-		if i == 0 && has.Balance == 0 && r.options.Data.Path != "" {
-			advice = fmt.Sprintf("%s gives %s nothing: try this with a holder's key as --from", r.options.Data.Path, a.Name)
-		}
+		balances = append(balances, has.Balance)
 	}
-	_, err = fmt.Fprintf(out, "\n%s\n  %s\nand ask for a balance\n  %s\n\n", advice, r.suggestion(nodes[0].URL), r.balanceCommand(nodes[0].URL))
+	advice, payer, payee := r.firstPayment(balances)
+	_, err = fmt.Fprintf(out, "\n%s\n  %s\nand ask for a balance\n  %s\n\n", advice, r.suggestion(nodes[0].URL, payer, payee), r.balanceCommand(nodes[0].URL, payee))
 	return err
 }
 
+// firstPayment chooses the parties of the suggested transaction by the balances of the named accounts.
+// The payer is the first of the richer accounts, so that a few payments do not change the suggestion.
+func (r *run) firstPayment(balances []uint64) (advice, payer string, payee home.Account) {
+	accounts, most := r.home.Accounts, slices.Max(balances)
+	// If this run has made the first state and that funds nobody, the ledger has no tokens and needs none.
+	if most == 0 && (r.existed || r.options.Data.Path != "") {
+		file := home.AccountFile(Absolute(r.home.Dir), "HOLDER")
+		return "these accounts hold no tokens: if the chain needs some, copy a holder's key to " + file + ", and try this", "HOLDER", accounts[0]
+	}
+	i := max(0, slices.IndexFunc(balances, func(balance uint64) bool { return balance > most/2 }))
+	return "try this in another terminal", accounts[i].Name, accounts[(i+1)%len(accounts)]
+}
+
 // balanceCommand returns a command that shows the balance of the suggested payee.
-func (r *run) balanceCommand(url string) string {
-	payee := r.home.Accounts[1%len(r.home.Accounts)]
+func (r *run) balanceCommand(url string, payee home.Account) string {
 	if r.out.forPeople {
 		return CommandLine("keys", "show", payee.Name, "--home", Absolute(r.home.Dir), "--node", url)
 	}
@@ -92,10 +104,10 @@ func (r *run) balanceCommand(url string) string {
 }
 
 // suggestion returns a command that sends the ledger's first kind of transaction.
-func (r *run) suggestion(url string) string {
-	action, accounts := r.app.Actions[0], r.home.Accounts
-	args := []string{"tx", action.Name, "--home", Absolute(r.home.Dir), "--node", url, "--from", accounts[0].Name}
-	args = append(args, ExampleFlags(action, accounts[1%len(accounts)].Name)...)
+func (r *run) suggestion(url, payer string, payee home.Account) string {
+	action := r.app.Actions[0]
+	args := []string{"tx", action.Name, "--home", Absolute(r.home.Dir), "--node", url, "--from", payer}
+	args = append(args, ExampleFlags(action, payee.Name)...)
 	return CommandLine(append(args, "--wait")...)
 }
 

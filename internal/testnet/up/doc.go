@@ -6,7 +6,8 @@
 // judges the reports. The same code runs on real libp2p and in the simulator.
 //
 // On libp2p, nodes run in this process or as child processes. A child reads its faults from
-// standard input and ends when that closes, so it never outlives its parent.
+// standard input and ends when that closes, so it never outlives its parent. If somebody
+// else stops a child, a run without a goal shows the node as down, and a run with a goal fails.
 //
 // # Concurrency
 //

@@ -52,7 +52,9 @@ func (r *run) startNetwork(ctx context.Context, s *registry.Scope) (*network, er
 		if o.plant.launch != nil {
 			o.plant.launch(&l)
 		}
-		return r.driver(ctx, l)
+		exit, err := r.driver(ctx, l)
+		exit.FromOutside = exit.FromOutside && !o.verdict() // a goal needs all nodes, so the run would wait for ever
+		return exit, err
 	}, topology, later...)
 	if err != nil {
 		return nil, err

@@ -97,6 +97,7 @@ func (r *run) judge(stdout io.Writer) error {
 type run struct {
 	options  Options
 	home     home.Home
+	existed  bool // the network's directory was written before this run
 	app      *app.App
 	protocol catalog.Entry
 	driver   cluster.Driver

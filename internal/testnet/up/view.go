@@ -119,6 +119,7 @@ type display struct {
 	told  int                    // of the faults
 	brief bool                   // print no line per block
 	shown map[string]health.Kind // the condition of each node that has been explained
+	lost  map[string]bool        // the nodes whose stop from outside has been announced
 }
 
 // news returns the faults that have ended, and the conditions that have begun, since the last call.
@@ -126,8 +127,11 @@ func (d *display) news(m moment) (lines []string) {
 	for _, f := range m.faults[d.told:] {
 		lines = append(lines, f.words())
 	}
-	shown := map[string]health.Kind{}
+	shown, lost := map[string]health.Kind{}, map[string]bool{}
 	for _, v := range m.views {
+		if lost[v.Name] = v.State == cluster.Stopped && v.Exit.FromOutside; lost[v.Name] && !d.lost[v.Name] {
+			lines = append(lines, v.Name+" is down: it was stopped from outside ("+v.Exit.How+"); restart it on the dashboard")
+		}
 		passing := []health.Kind{"", health.Starting, health.NoPeers, health.Behind, health.Unreachable, health.AbsentValidators} // the table shows states, peers and heights
 		if v.State != cluster.Running || v.Stall == "" && slices.Contains(passing, v.Health.Kind) {
 			continue
@@ -136,7 +140,7 @@ func (d *display) news(m moment) (lines []string) {
 			lines = append(lines, v.Name+": "+v.Health.Cause+"; "+v.Health.Remedy)
 		}
 	}
-	d.told, d.shown = len(m.faults), shown
+	d.told, d.shown, d.lost = len(m.faults), shown, lost
 	return lines
 }
 
