@@ -115,6 +115,9 @@ func (r *run) suggestion(url, payer string, payee home.Account) string {
 func ExampleFlags(action spec.Action, account string) (args []string) {
 	examples := map[spec.Kind]string{spec.Address: account, spec.Number: "1", spec.Text: "TEXT"}
 	for _, f := range action.Fields {
+		if f.Kind == spec.Address && f.Example == "bob" { // as in every kvledger, although bob may be the payer or not exist
+			f.Example = account
+		}
 		if f.Required() {
 			args = append(args, "--"+f.Name, cmp.Or(f.Example, examples[f.Kind]))
 		}
