@@ -71,11 +71,11 @@ func loadKey(dir string) (key sign.PrivateKey, _ error) {
 			text, err = os.ReadFile(path)
 		}
 	}
-	if err == nil {
-		text, err = textfile.Decode(text)
-	}
 	if err != nil {
 		return key, err
+	}
+	if text, err = textfile.Decode(text); err != nil {
+		return key, fmt.Errorf("%w: %s: %w", ErrConfig, path, err)
 	}
 	seed, err := hex.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(seed) != ed25519.SeedSize {

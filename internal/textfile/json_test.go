@@ -42,11 +42,22 @@ func TestSavedFormsReadAlike(t *testing.T) {
 }
 
 func TestDecodeKeepsOtherBytes(t *testing.T) {
-	for _, text := range []string{"", "a", "t\xe9st", "a\r\nb\r", "\x00a\x00b"} {
+	for _, text := range []string{"", "a", "t\xe9st", "a\r\nb\r", "ab\x00"} {
 		for _, mark := range []string{"", "\ufeff"} {
 			got, err := Decode([]byte(mark + text))
 			require.NoError(t, err)
 			require.Equal(t, text, string(got))
+		}
+	}
+}
+
+func TestOtherEncodingsAreNamed(t *testing.T) {
+	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
+		for _, units := range []any{utf16.Encode([]rune(sampleText)), []rune(sampleText), []rune("\ufeff" + sampleText)} {
+			raw, err := binary.Append(nil, order, units)
+			require.NoError(t, err)
+			_, err = DecodeJSON(raw, new(sample))
+			require.ErrorIs(t, err, ErrEncoding, "% x", raw[:8])
 		}
 	}
 }

@@ -154,8 +154,8 @@ func (a *App) HexAddressesIn(file []byte) ([]byte, error) {
 		return file, nil
 	}
 	decoded, err := textfile.Decode(file)
-	if err != nil {
-		return nil, err
+	if err != nil { // the ledger judges it
+		decoded = file
 	}
 	text := string(decoded)
 	var out []byte

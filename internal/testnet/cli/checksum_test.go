@@ -167,6 +167,8 @@ func TestGenesisHoldsAddressesInHexadecimal(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, string(g.Ledger), fmt.Sprintf(file, u.hex))
 	}
+	u.write("holders.csv", strings.TrimPrefix(wide, "\xff\xfe"))
+	u.fails("init --nodes 1 --genesis-data DIR/holders.csv --out DIR/wrong", "UTF-16 without a byte order mark")
 	for _, wrong := range u.mistyped()[:10] {
 		u.write("holders.csv", fmt.Sprintf(file, wrong))
 		u.fails("init --nodes 1 --genesis-data DIR/holders.csv --out DIR/wrong", "line 2: ")

@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/textfile"
 )
 
 // refreshManifests puts the genesis of a network that was reset into the Kubernetes manifests in its
@@ -23,7 +24,11 @@ func refreshManifests(dir string, g chain.Genesis) (string, error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
-	} else if err != nil {
+	}
+	if err == nil {
+		text, err = textfile.Decode(text)
+	}
+	if err != nil {
 		return path, err
 	}
 	entry := regexp.MustCompile(regexp.QuoteMeta(home.GenesisFile) + `: *["']?([A-Za-z0-9+/=]+)`).FindSubmatch(text)

@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/internal/genesistap"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/textfile"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/store"
 )
@@ -110,9 +111,13 @@ func (l Launch) Try(ctx context.Context, g chain.Genesis, stateFile string) erro
 }
 
 func (l Launch) refusal(cause error) error {
-	switch {
-	case cause == nil:
+	if cause == nil {
 		return nil
+	}
+	// The encoding is no reason to refuse a file beforehand, because the ledger may have a binary format.
+	switch _, err := textfile.Decode(l.Data.Content); {
+	case err != nil:
+		return fmt.Errorf("--genesis-data %s: %w; %w", l.Data.Path, cause, err)
 	case l.Data.Path != "":
 		return fmt.Errorf("--genesis-data %s: %w", l.Data.Path, cause)
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/synodkit/synod/chain/sign"
@@ -34,9 +33,8 @@ func ReadFile(path string) (string, error) {
 		return "", err
 	}
 	text, err := textfile.Decode(raw)
-	// Up to v0.8.0, a zero there meant UTF-16. The same file must not silently become another passphrase.
-	if err != nil || slices.Contains(text[:min(2, len(text))], 0) {
-		return "", fmt.Errorf("%s is not UTF-8, or UTF-16 with a byte order mark: save it as UTF-8", path)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	line := strings.TrimRight(strings.TrimLeft(string(text), "\ufeff"), "\r\n") // a second mark has never counted
 	if strings.ContainsAny(line, "\r\n") {
