@@ -198,8 +198,9 @@ func verbsByValue(format string, values int) [][]string {
 func (t textSearch) verbFaults(call *ast.CallExpr, verb string, value ast.Expr) []finding {
 	kind := verb[len(verb)-1]
 	quotes := kind == 'q' && !strings.Contains(verb, "+") || (kind == 'v' || kind == 'U') && strings.Contains(verb, "#")
+	p := printer{program: t.program, callsMethods: strings.IndexByte("vsqxXw", kind) >= 0, seen: map[printed]bool{}}
 	switch {
-	case kind == 'T' && t.hasUnsteadyName(t.typeOf(value)):
+	case kind == 'T' && p.hasUnsteadyName(t.typeOf(value)):
 		return []finding{{call, verb, libraryText}}
 	case kind == 'T':
 		return nil
@@ -222,7 +223,6 @@ func (t textSearch) verbFaults(call *ast.CallExpr, verb string, value ast.Expr) 
 		if isError(t.typeOf(content)) && !t.hasSteadyText(content) {
 			return []finding{{value, "the text of an error", errorText}}
 		}
-		p := printer{program: t.program, callsMethods: strings.IndexByte("vsqxXw", kind) >= 0, seen: map[printed]bool{}}
 		if why := p.fault(printed{t.typeOf(content), true, true}); why != "" {
 			return []finding{{value, types.ExprString(value), why}}
 		}
