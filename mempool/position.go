@@ -11,15 +11,16 @@ import (
 
 // position is where the last move has left the pool. While it stays the same, the content changes only
 // by what is appended. It is a Var apart from the content, so that no addition wakes those who wait for
-// a move. It is immutable, except for its cache.
+// a move. It is immutable, except for its caches.
 type position[S, X any] struct {
 	fragment chain.Fragment
 	missed   bool                    // the move has passed blocks without reading them
 	ran      persist.Seq[[]*item[X]] // by block number, the local transactions that a rollback can bring back
 
-	// preview is the work that readers share while the pool is behind. A transaction may not lock, and
+	// These are the work that readers share while the pool is behind. A transaction may not lock, and
 	// a query must not write a Var.
-	preview atomic.Pointer[preview[S, X]]
+	preview    atomic.Pointer[preview[S, X]]
+	spotChecks atomic.Pointer[spotChecks[X]]
 }
 
 // lastShared returns the number of the newest block that the pool's chain has in common with a fragment.

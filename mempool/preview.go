@@ -22,6 +22,7 @@ const previewStep = 64
 // previewer makes the preview for one reader, from what its STM transaction has read.
 type previewer[S, X any] struct {
 	ledger  Ledger[S, X]
+	parted  bool // the ledger is Parted
 	at      *position[S, X]
 	content *content[S, X]
 	to      target[S]
@@ -62,13 +63,17 @@ func (v *preview[S, X]) isAheadOf(other *preview[S, X]) bool {
 
 // begin returns the preview in which nothing is checked yet.
 func (r previewer[S, X]) begin() *preview[S, X] {
-	v := &preview[S, X]{content: content[S, X]{tip: r.to.fragment.Tip(), base: r.to.state, state: r.to.state}}
+	return &preview[S, X]{content: content[S, X]{tip: r.to.fragment.Tip(), base: r.to.state, state: r.to.state}, returning: r.returning()}
+}
+
+// returning returns the local transactions of the blocks that the reader's tip abandons.
+func (r previewer[S, X]) returning() (out []*item[X]) {
 	// If the chains are too far apart, all may have been abandoned. The ledger refuses those that have not.
 	shared, _ := r.at.lastShared(r.to.fragment)
 	for _, block := range r.at.ran.From(uint64(shared) + 1) {
-		v.returning = append(v.returning, block...)
+		out = append(out, block...)
 	}
-	return v
+	return out
 }
 
 // step checks up to previewStep further transactions. It returns v itself if there are none.

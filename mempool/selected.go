@@ -37,7 +37,7 @@ func (p *pool[S, X]) selectedContent(tx *stm.Tx, c *content[S, X]) *content[S, X
 func isNeverEnough[S, X any](*preview[S, X]) bool { return false }
 
 func (p *pool[S, X]) previewer(tx *stm.Tx, to target[S]) previewer[S, X] {
-	return previewer[S, X]{p.cfg.Ledger, p.position.Get(tx), p.content.Get(tx), to}
+	return previewer[S, X]{p.cfg.Ledger, p.parted != nil, p.position.Get(tx), p.content.Get(tx), to}
 }
 
 // awaitMove retries tx, which has read the pool's position. It returns only if no move can come, and says why.
@@ -95,26 +95,19 @@ func (p *pool[S, X]) includedStatus(tx *stm.Tx, r *record[X], to target[S]) Stat
 
 // isPendingOn reports whether a Snapshot of a selection holds a transaction. It checks none of the later ones.
 func (p *pool[S, X]) isPendingOn(tx *stm.Tx, r *record[X], to target[S]) bool {
-	v, err := p.previewer(tx, to).until(func(v *preview[S, X]) bool {
-		_, checked := v.valid.Get(r.id)
-		return checked
-	})
-	if err != nil {
-		return false
-	}
-	valid, _ := v.valid.Get(r.id)
-	return valid
+	valid, err := p.previewer(tx, to).isValid(r)
+	return err == nil && valid
 }
 
 // isQueuedOn reports whether the ledger shows that a queued transaction has not run on a selection. One
 // whose gap the unread blocks fill stays queued until the pool has moved.
 func (p *pool[S, X]) isQueuedOn(tx *stm.Tx, r *record[X], to target[S]) bool {
-	v, err := p.previewer(tx, to).until(isNeverEnough)
-	if err != nil {
-		return false
-	}
 	hasNotRun := func(it *item[X]) bool {
-		_, err := p.cfg.Ledger.Check(v.state, it.x)
+		state, err := p.previewer(tx, to).stateFor(it)
+		if err != nil {
+			return false
+		}
+		_, err = p.cfg.Ledger.Check(state, it.x)
 		return err == nil || errors.Is(err, ErrEarly)
 	}
 	if hasNotRun(r.item) {
