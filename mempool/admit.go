@@ -30,6 +30,8 @@ type admission[S, X any] struct {
 	lane string   // of a remote peer
 	item *item[X] // nil until it is parsed
 	bid  *bid[X]  // the last one that it has posted
+
+	replaces bool // it has found the journal full, and is worth enough to replace another
 }
 
 // look is what an admission finds.
@@ -53,6 +55,10 @@ func (a *admission[S, X]) run(ctx context.Context, raw []byte) (*local[X], error
 			before = a.p.progress.Load(ctx)
 		}
 		at, err := stm.Atomically(ctx, a.firstLook)
+		if isFull(err) && !a.replaces && a.isReplacement(ctx, raw) {
+			a.replaces = true
+			continue
+		}
 		if err != nil || at.settled {
 			return at.local, err
 		}
@@ -173,7 +179,7 @@ func (a *admission[S, X]) inspect(tx *stm.Tx, needsRoom bool) (look[S, X], error
 	if needsRoom && !a.p.room(c, a.lane, a.need()) {
 		return out, full(c, a.lane)
 	}
-	if a.own {
+	if a.own && (needsRoom || !a.replaces) { // a replacement gets its entry by a bid, or in the queue
 		if _, err := a.p.journalRoom(tx, c, a.size); err != nil {
 			return out, err
 		}

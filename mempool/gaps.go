@@ -160,7 +160,10 @@ func (a *admission[S, X]) park(tx *stm.Tx, at sequence, early error) (l *local[X
 			ErrUnderpriced, a.item.traits.Value, rival.id[:4], takes(rival.traits.Value))}
 	}
 	g = g.without(at) // a replacement can use the room of its rival
-	if !g.fits(limits, a.item) {
+	// The queue may be over its limits, or a lane over its share, and neither may keep a fee from being raised.
+	// The journal bounds the replacements of local clients.
+	swaps := rival != nil && (a.own || a.size <= len(rival.raw))
+	if !swaps && !g.fits(limits, a.item) {
 		if !a.own && early != nil { // ErrFull would stall the session that may bring the missing nonce
 			return nil, nil, early
 		}
@@ -168,9 +171,10 @@ func (a *admission[S, X]) park(tx *stm.Tx, at sequence, early error) (l *local[X
 			ErrFull, g.size.count, g.size.bytes, limits.QueueMax, limits.QueueBytesMax)
 	}
 	if a.own {
-		if l, err = p.journal.enter(tx, a.item); err != nil {
+		if err := p.journal.reserveFor(tx, a.size, rival != nil); err != nil {
 			return nil, nil, err
 		}
+		l = p.journal.write(tx, a.item)
 	}
 	if rival != nil {
 		r := &record[X]{id: rival.id, stage: Refused, local: p.index.find(tx, rival.id).local}

@@ -15,7 +15,7 @@ import (
 func (t *syncer[S, X]) giveWay(ctx context.Context, q *pass[S, X], m *move[S, X], base *content[S, X]) (bool, error) {
 	c := crowd{limits: &t.p.cfg.Limits, size: q.size, lanes: q.lanes.plus(q.held), was: base.lanes, bids: map[string]bool{}}
 	for _, b := range m.bids {
-		c.bids[b.lane] = b.lane != ""
+		c.bids[b.lane] = c.bids[b.lane] || m.growsLanes(b)
 	}
 	if !c.over() {
 		return false, nil
@@ -63,7 +63,7 @@ func (m *move[S, X]) refuseExcess(line []worth[X], local []bool, limit share) (r
 		}
 	}
 	for _, b := range m.bids {
-		if placed[b] && size.plus(b.size()).within(limit) {
+		if placed[b] && m.hasRoomFor(b, size, limit) {
 			size = size.plus(b.size())
 		} else if placed[b] {
 			m.gone[b.id], m.parts, refused = ErrFull, append(m.parts, b.traits.Parts...), true
@@ -117,7 +117,7 @@ type crowd struct {
 	size   share
 	lanes  lanes
 	was    lanes           // before the move
-	bids   map[string]bool // lanes that have some
+	bids   map[string]bool // lanes that have some which need room
 }
 
 // over reports whether something must give way.

@@ -31,10 +31,11 @@ func TestOnlyANewPendingTransactionGetsTheSparePlace(t *testing.T) {
 		withQueue(t, 1, Limits{LocalMax: 1}, func(ctx context.Context, r *queueRig) {
 			r.cfg.Final = final
 			r.run(ctx, func() {
-				included, queued, replacing := op{Account: "b"}, nth(2), op{Account: "a", Price: 100}
+				included, queued, underpriced := op{Account: "b"}, nth(2), op{Account: "a", Price: 17}
 				r.submit(ctx, nil, nth(0))
 				r.forge(ctx, included)
-				r.submit(ctx, ErrFull, queued, replacing)
+				r.submit(ctx, ErrFull, queued)
+				r.submit(ctx, map[bool]error{false: errNonce, true: ErrFull}[final], underpriced)
 				if final {
 					r.submit(ctx, ErrFull, nth(1))
 				} else {

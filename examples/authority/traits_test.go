@@ -44,6 +44,9 @@ func TestFeesOrderABlockAndARivalDisplacesOnlyItsOwnAccounts(t *testing.T) {
 		_, err := n.Pool.Submit(ctx, signed(1, 1, 49))
 		assert.ErrorIs(t, err, mempool.ErrRefused, "the block has left 49")
 		must(n.Pool.Submit(ctx, signed(0, 2, 0)))
+
+		must(n.Pool.Submit(ctx, signed(0, 0, 8)))
+		assert.Equal(t, []uint64{8, 9, 7, 0}, feesOfNextBlock(), "a higher fee replaces the payment with its nonce")
 		return nil
 	}
 	assert.NoError(t, sim.Run(1, func(ctx context.Context) error { return registry.Run(ctx, script) }).Err)
