@@ -52,8 +52,8 @@ func (g *pinGuard) open(ctx context.Context) error {
 	}
 	checkable := g.cfg.JoinBlock != chain.Hash{} || g.cfg.JoinValidators != chain.Hash{} && g.cfg.Engine.Finality != nil
 	g.unmet = g.cfg.JoinBlockFrom != nil || checkable && !bytes.Equal(met, pin[:])
-	expired, _ := stm.Query(ctx, g.expired) // never waits
-	if g.unmet && (expired || !g.cfg.hasTrustPeriod() && !g.used()) {
+	away, _ := stm.Query(ctx, g.wasAway) // never waits
+	if g.unmet && (away || !g.cfg.hasTrustPeriod() && !g.used()) {
 		g.view.pin.closed.Store(ctx, true)
 	}
 	if must, _ := stm.Query(ctx, g.mustHavePin); must && !g.unmet { // never waits
@@ -63,7 +63,14 @@ func (g *pinGuard) open(ctx context.Context) error {
 	return err
 }
 
-func (g *pinGuard) late(tx *stm.Tx) bool { return g.cfg.mayNeedPin() && g.expired(tx) }
+// wasAway reports whether the tip is older than the trust period. Only that closes the gate, because the final
+// block may be much older on a node that keeps up. A snapshot goes by expired: the final block's validators verify it.
+func (g *pinGuard) wasAway(tx *stm.Tx) bool {
+	tip := g.cfg.Genesis.SlotStart(g.view.Tip(tx).Point.Slot)
+	return g.cfg.hasTrustPeriod() && env.Time(tx).Sub(tip) > g.cfg.CatchUp.TrustPeriod
+}
+
+func (g *pinGuard) late(tx *stm.Tx) bool { return g.cfg.mayNeedPin() && g.wasAway(tx) }
 
 // mustHavePin exempts the validators of the present slot too, since the first block after a long stop
 // hands the chain over to them.
@@ -79,7 +86,7 @@ func (g *pinGuard) mustHavePin(tx *stm.Tx) bool {
 func (g *pinGuard) condition(tx *stm.Tx) health.Condition {
 	c := g.view.pin.condition(tx, g.view.Finalized(tx))
 	if g.view.pin.lacksPin.Get(tx) {
-		c.Cause = fmt.Sprintf("this node's last final block is older than the trust period of %v, "+
+		c.Cause = fmt.Sprintf("this node's last block is older than the trust period of %v, "+
 			"so its validators may have withdrawn, and it takes no block without a new pin", g.cfg.CatchUp.TrustPeriod)
 		c.Remedy = g.cfg.pinRemedy()
 	}
@@ -139,7 +146,7 @@ func (g *pinGuard) run(ctx context.Context) error {
 	}
 	if late, _ := stm.Query(ctx, g.late); late { // waiting would keep a stopped network from starting again
 		g.alerts.warn(ctx, "expired", PeerEvent{Kind: EngineWarning, Err: fmt.Errorf(
-			"%w: the final block is older than the trust period of %v, and no pin names a newer one, so former validators could mislead this node",
+			"%w: the last block is older than the trust period of %v, and no pin names a newer one, so former validators could mislead this node",
 			light.ErrExpired, g.cfg.CatchUp.TrustPeriod)})
 	}
 	return nil
@@ -256,5 +263,5 @@ func (g *pinGuard) needsSnapshot(tx *stm.Tx) bool {
 // mayReplay reports whether a late node could reach its pin through a peer that has all blocks.
 func (g *pinGuard) mayReplay(tx *stm.Tx) bool {
 	seeksPin := g.view.pin.closed.Get(tx) && !g.view.pin.lacksPin.Get(tx)
-	return seeksPin && g.late(tx) && !g.needsSnapshot(tx) && !g.view.uncertified.Get(tx)
+	return seeksPin && g.cfg.mayNeedPin() && g.expired(tx) && !g.needsSnapshot(tx) && !g.view.uncertified.Get(tx)
 }

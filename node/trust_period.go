@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"time"
 
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/node/light"
@@ -30,4 +31,15 @@ func (c *settings) mayNeedPin() bool { return c.Engine.Stake && c.hasTrustPeriod
 func (c *settings) restartsNetwork(validators ledger.Epoch) bool {
 	isSentry := len(c.PrivatePeers) > 0
 	return isSentry || !c.Engine.Key.IsZero() && validators.WeightOf(c.Engine.Key.Public()) > 0
+}
+
+// TipAgeMax returns the age of the tip at which a leader should make a block even without transactions, or 0
+// if there is no limit. It is half of the trust period, beyond which a full node could not start without a pin.
+//
+//go:noinline
+func (t *Tree) TipAgeMax() time.Duration {
+	if cfg := partsOf(t).cfg; cfg.mayNeedPin() {
+		return cfg.CatchUp.TrustPeriod / 2
+	}
+	return 0
 }

@@ -29,7 +29,8 @@ type Config struct {
 	// nodes the same, since one with a shorter wait takes the pause for a stall. It has no limit, but keep
 	// it well below the Heartbeat of a kvledger.App. Once all heartbeats look overdue, package staking
 	// refuses a retirement until it is repeated. Under App.Rules 1 it instead lets a validator retire
-	// although the others are no quorum, which halts the chain.
+	// although the others are no quorum, which halts the chain. A leader waits for at most half of its
+	// node's trust period, but is replaced only after Idle.
 	Idle time.Duration
 	// Interval is the least time between two blocks. It is never less than a slot, and with
 	// Traits.Ticks it must not be more.
