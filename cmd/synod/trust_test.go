@@ -13,7 +13,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger"
-	"github.com/synodkit/synod/node/testnet/recommended"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
@@ -22,7 +21,7 @@ func TestUpRunsAChainThatIsOlderThanItsTrustPeriod(t *testing.T) {
 	long.SkipUnlessWide(t)
 	app := stake.AppV1()
 	app.TrustPeriod = 14 * 24 * time.Hour
-	l := recommended.Apply(app.Spec())
+	l := app.Spec()
 	dir := t.TempDir()
 	run(t, l, "init --nodes 2 --full-nodes 1 --slot 200ms --out", dir)
 	h, err := home.Open(dir)
@@ -35,7 +34,7 @@ func TestUpRunsAChainThatIsOlderThanItsTrustPeriod(t *testing.T) {
 
 	// With such a period, the last block is too old at the next start.
 	app.TrustPeriod = time.Nanosecond
-	out = run(t, recommended.Apply(app.Spec()), "up --base-port 0 --dashboard-port 0 --until-block 8 --data-dir", dir)
+	out = run(t, app.Spec(), "up --base-port 0 --dashboard-port 0 --until-block 8 --data-dir", dir)
 	require.Contains(t, out, "all nodes hold the same chain up to block 8")
 }
 

@@ -2,8 +2,8 @@
 // faults, single nodes for other machines, a wallet, an HTTP interface, scenario files and a
 // simulated comparison of consensus protocols.
 //
-// Describe the ledger with package spec, and call [Main]. Package recommended adds encrypted keys and
-// addresses with a checksum. cmd/synod is such a program; docs/guides/run-a-testnet.md is its manual.
+// Describe the ledger with package spec, and call [Main]. cmd/synod is such a program;
+// docs/guides/run-a-testnet.md is its manual.
 //
 // # Concurrency
 //

@@ -16,7 +16,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/node/kvledger"
-	"github.com/synodkit/synod/node/testnet/bech32address"
 )
 
 type donation struct {
@@ -54,7 +53,6 @@ func DonorApp() *app.App {
 			return nil
 		},
 	}.Spec()
-	l.AddressCodec = bech32address.Codec{}
 	a, err := app.New(l)
 	if err != nil {
 		panic(err)

@@ -26,8 +26,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/node/kvledger"
-	"github.com/synodkit/synod/node/testnet/agecipher"
-	"github.com/synodkit/synod/node/testnet/bech32address"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
@@ -67,7 +65,6 @@ func hotel() spec.Ledger[kvledger.State, kvledger.Tx] {
 			return nil
 		},
 	}.Spec()
-	l.AddressCodec, l.KeyCipher = bech32address.Codec{}, agecipher.Cipher{}
 	return l
 }
 

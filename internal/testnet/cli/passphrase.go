@@ -34,9 +34,6 @@ func (p *program) passphraseFlag(cmd *cobra.Command) *passphraseSource {
 func (s *passphraseSource) path() string { return cmp.Or(s.file, s.fallback) }
 
 func (s *passphraseSource) read(ctx context.Context, prompt string) (string, error) {
-	if s.cipher == nil {
-		return "", passphrase.ErrNoCipher
-	}
 	if s.path() != "" {
 		return awaitInput(ctx, "the passphrase", func() (string, error) { return passphrase.ReadFile(s.path()) })
 	}

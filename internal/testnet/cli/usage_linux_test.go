@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"math/big"
@@ -21,7 +20,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/display"
-	"github.com/synodkit/synod/internal/testnet/passphrase"
 	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/node/kvledger"
 )
@@ -105,7 +103,7 @@ func TestBadValueNamesNothingOfGo(t *testing.T) {
 	mustRun(t, "init", "--out", "net", "--nodes", "1", "--http-port", good["http-port"], "--p2p-port", good["p2p-port"])
 	check := func(args ...string) error {
 		err := Run(t.Context(), a, args, io.Discard, io.Discard)
-		if err != nil && !errors.Is(err, passphrase.ErrNoCipher) { // that tells the program's author which field to set
+		if err != nil {
 			assert.NotRegexp(t, goNames, err.Error(), "%q", args)
 		}
 		return err

@@ -20,7 +20,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/node/kvledger"
-	"github.com/synodkit/synod/node/testnet/agecipher"
 )
 
 type limitOrder struct {
@@ -60,7 +59,6 @@ func install[T any](u *walletUser, release kvledger.App[T]) {
 	var err error
 	u.app, err = app.New(storedSpec(release))
 	require.NoError(u, err)
-	u.app.KeyCipher = agecipher.Cipher{}
 }
 
 func (u *walletUser) run(ctx context.Context, line string) (string, error) {
@@ -223,11 +221,6 @@ func TestEncryptedKeySignsOnlyWithItsPassphrase(t *testing.T) {
 	u.ok("keys consent alice --home DIR/net/node0")
 	u.fails(signOffline+"--passphrase-file DIR/wrong", "the key of alice: wrong passphrase")
 	require.Equal(t, signed, u.ok(signOffline+"--passphrase-file DIR/right"))
-
-	u.app.KeyCipher = nil
-	u.fails(signOffline+"--passphrase-file DIR/right", "KeyCipher is not set")
-	u.fails("keys new dave --home DIR/net --encrypt", "KeyCipher is not set")
-	require.Contains(t, u.ok("keys list --home DIR/net"), line)
 
 	successor := home.Params{Nodes: 1, Slot: time.Second, Start: time.Now(), From: home.Predecessor{Keys: filepath.Join(u.dir, "net")}}
 	_, err := home.Create(filepath.Join(u.dir, "next"), successor)

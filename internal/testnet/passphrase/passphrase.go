@@ -18,9 +18,6 @@ const FileVariable = "SYNOD_PASSPHRASE_FILE"
 
 const bytesMax = 1024
 
-// ErrNoCipher is the error of a program without a cipher.
-var ErrNoCipher = errors.New("this program has no encrypted keys: its spec.Ledger.KeyCipher is not set")
-
 // ReadFile returns the one line of a file or a pipe, without its line ending.
 func ReadFile(path string) (string, error) {
 	f, err := os.Open(path)
@@ -70,9 +67,6 @@ func Decrypt(cipher spec.KeyCipher, key sign.PrivateKey, passphrase string) (non
 
 // FromEnvironment decrypts a key with the passphrase in the file that FileVariable names.
 func FromEnvironment(cipher spec.KeyCipher, key sign.PrivateKey) (none sign.PrivateKey, _ error) {
-	if cipher == nil {
-		return none, ErrNoCipher
-	}
 	path := os.Getenv(FileVariable)
 	if path == "" {
 		return none, errors.New("it is encrypted: set " + FileVariable)

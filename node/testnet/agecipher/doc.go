@@ -1,6 +1,5 @@
 // Package agecipher encrypts account keys in the armored age format, with scrypt, so the age command can
-// recover them too. Set spec.Ledger.KeyCipher to [Cipher]. It is apart from package testnet, so that only
-// programs that use it need the module filippo.io/age.
+// recover them too. [Cipher] is the default of spec.Ledger.KeyCipher.
 //
 // # Concurrency
 //

@@ -2,8 +2,7 @@
 // (BIP 350), with the human-readable part "synod". It detects any change of up to four characters.
 // docs/formats.md states the form.
 //
-// Package recommended sets spec.Ledger.AddressCodec to [Codec], and a wallet can use it directly. It is apart
-// from package testnet, so that only programs that use it need the module github.com/btcsuite/btcd/btcutil.
+// [Codec] is the default of spec.Ledger.AddressCodec, and a wallet can use it directly.
 //
 // # Concurrency
 //

@@ -3,7 +3,7 @@ package spec
 import "github.com/synodkit/synod/chain/sign"
 
 // AddressCodec writes and reads the form of an address that has a checksum, as docs/formats.md states it.
-// Package node/testnet/bech32address has one.
+// Package node/testnet/bech32address has the default.
 type AddressCodec interface {
 	// Prefix returns the lower-case letters and digits with which every address begins.
 	Prefix() string

@@ -1,6 +1,6 @@
 package spec
 
-// KeyCipher encrypts the files of account keys. Package node/testnet/agecipher has one.
+// KeyCipher encrypts the files of account keys. Package node/testnet/agecipher has the default.
 type KeyCipher interface {
 	// Encrypt returns lines of text. White space around them is not kept.
 	Encrypt(plain []byte, passphrase string) (text string, err error)

@@ -7,7 +7,6 @@ import (
 	"github.com/synodkit/synod/consensus/assure"
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/node/testnet"
-	"github.com/synodkit/synod/node/testnet/recommended"
 )
 
 func protocols() catalog.Catalog {
@@ -18,5 +17,5 @@ func protocols() catalog.Catalog {
 func main() {
 	ledger := core.Spec()
 	ledger.Protocols = protocols()
-	testnet.Main(recommended.Apply(ledger))
+	testnet.Main(ledger)
 }

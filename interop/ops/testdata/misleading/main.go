@@ -10,7 +10,6 @@ import (
 	"github.com/synodkit/synod/node/kvledger/bank"
 	"github.com/synodkit/synod/node/kvledger/staking"
 	"github.com/synodkit/synod/node/testnet"
-	"github.com/synodkit/synod/node/testnet/recommended"
 )
 
 type op struct {
@@ -35,7 +34,7 @@ func main() {
 		}
 		return payAward(c)
 	}
-	testnet.Main(recommended.Apply(app.Spec()))
+	testnet.Main(app.Spec())
 }
 
 func execute(c *kvledger.Context, terms staking.Params, x op) error {
