@@ -148,7 +148,7 @@ func serve(stop context.Context, o serveOptions, out io.Writer) error {
 			return err
 		}
 		server := &http.Server{
-			Handler: allowHosts(o.hosts, api{m}.handler()), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
+			Handler: allowHosts(append(o.hosts, o.http), api{m}.handler()), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
 			BaseContext: func(net.Listener) context.Context { return ctx }, ErrorLog: logqueue.ServerLog(),
 		}
 		s.Go("http", func(context.Context) error {

@@ -1,4 +1,4 @@
-// Package hostcheck keeps web pages away from the private routes of an HTTP server. A page whose own
+// Package hostcheck keeps web pages away from a private HTTP server. A page whose own
 // name resolves to the server's address counts as the same origin (DNS rebinding), and only the Host
 // header of its requests gives it away.
 //

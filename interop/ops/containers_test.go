@@ -44,8 +44,8 @@ type container struct {
 	node   server
 }
 
-// enterRoot takes the root, the writable volume, its mount point and the command's arguments.
-const enterRoot = `set -e; root=$1 volume=$2 at=$1$3; shift 3
+// enterRoot takes the root, the writable volume, its mount point, the host name and the command's arguments.
+const enterRoot = `set -e; root=$1 volume=$2 at=$1$3; hostname "$4"; shift 4
 mount --bind "$root" "$root"; mount --bind "$volume" "$at"; mount -o remount,bind,ro "$root"
 exec chroot "$root" /synod "$@"`
 
@@ -56,7 +56,8 @@ func (c *container) inside(args ...string) []string {
 
 // command is inside for the image's entry point.
 func (c *container) command(args ...string) []string {
-	return append(c.inside("unshare", "--mount", "sh", "-c", enterRoot, "sh", c.root, c.volume, c.writable), args...)
+	hostname, _, _ := strings.Cut(c.host, ".")
+	return append(c.inside("unshare", "--mount", "--uts", "sh", "-c", enterRoot, "sh", c.root, c.volume, c.writable, hostname), args...)
 }
 
 func address(i int) string { return fmt.Sprintf("10.99.0.%d", i+2) }

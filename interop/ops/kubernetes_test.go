@@ -7,6 +7,7 @@ import (
 	"crypto/rsa"
 	"crypto/x509"
 	"encoding/pem"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -128,7 +129,13 @@ func TestKubernetes(t *testing.T) {
 		project(t, k, pod.Volumes[0].Projected, filepath.Join(c.root, node.VolumeMounts[0].MountPath))
 		containers = append(containers, c)
 	}
+	// The first pod has the arguments of v0.9.0, so only its host name can tell it its DNS name.
+	flag := slices.Index(containers[0].args, "--http-host")
+	containers[0].args = slices.Delete(containers[0].args, flag, flag+2)
 	runContainers(t, containers, "no-http")
+	for _, c := range containers[:2] {
+		run(t, "nsenter", containers[4].command("status", "--node", fmt.Sprint(c.host, ":", c.port))...)
+	}
 	backup := filepath.Join(t.TempDir(), "backup")
 	run(t, binary(), "backup", "--home", filepath.Join(dir, "node1"), "--node", address(1)+":7700", "--out", backup)
 	run(t, binary(), "store", "verify", "--from", filepath.Join(backup, "checkpoint"))

@@ -148,22 +148,26 @@ func TestHostIsCheckedInAContainer(t *testing.T) {
 	})
 }
 
-func TestForeignHostGetsNoStore(t *testing.T) {
+func TestForeignHostGetsOnlyProbes(t *testing.T) {
 	h := newHome(t, 1, time.Hour)
 	byFlag := configOf(h, 0)
 	byFlag.Hosts = []string{"Proxy.example"}
 	byDefault := configOf(h, 0)
 	for allowed, cfg := range map[string]Config{"proxy.example:443": byFlag, "localhost": byDefault} {
+		cfg.PublicHTTP = "127.0.0.1:0"
 		within(t, func(ctx context.Context, s *registry.Scope) {
 			r, _ := started(t, ctx, s, cfg)
-			for _, path := range []string{"/checkpoint", "/%63heckpoint", "/peers", "/debug/scopes"} {
+			for _, path := range []string{"/checkpoint", "/%63heckpoint", "/peers", "/debug/scopes", "/", "/status", "/chain", "/conditions"} {
 				require.Equal(t, http.StatusForbidden, askAs(t, "page.example", r.URL(), path).StatusCode, path)
 				res := askAs(t, allowed, r.URL(), path)
 				require.Equal(t, http.StatusOK, res.StatusCode, path)
 				_, err := io.Copy(io.Discard, res.Body)
 				require.NoError(t, err)
 			}
-			require.Equal(t, http.StatusOK, askAs(t, "page.example", r.URL(), "/status").StatusCode)
+			for _, path := range []string{"/health", "/ready", "/metrics"} {
+				require.NotEqual(t, http.StatusForbidden, askAs(t, "page.example", r.URL(), path).StatusCode, path)
+			}
+			require.Equal(t, http.StatusOK, askAs(t, "page.example", r.PublicURL(), "/status").StatusCode)
 		})
 	}
 }
