@@ -139,7 +139,7 @@ func publish(t *testing.T, port string, i int, c *container) {
 
 // initNetwork returns the directory of a new network of four validators and an added node.
 func initNetwork(t *testing.T, flags ...string) string {
-	dir := filepath.Join(t.TempDir(), "my net: #1")
+	dir := filepath.Join(t.TempDir(), "my $net: #1")
 	run(t, binary(), append([]string{"init", "--out", dir, "--nodes", "4", "--slot", "200ms", "--consensus", "tendermint"}, flags...)...)
 	run(t, binary(), "add-node", "--home", dir)
 	return dir
@@ -150,6 +150,14 @@ func TestCompose(t *testing.T) {
 		return
 	}
 	dir := initNetwork(t, "--deploy", "compose", "--transport", "quic")
+	copied := t.TempDir()
+	write(t, filepath.Join(copied, "compose.yaml"), 0o600, read(t, filepath.Join(dir, "compose.yaml")))
+	hashes := func(dir string) string { // Compose replaces a container whose hash has changed
+		return string(run(t, "docker-compose", "--file", filepath.Join(dir, "compose.yaml"), "config", "--hash", "*"))
+	}
+	require.Contains(t, hashes(dir), "node4 ")
+	require.Equal(t, hashes(dir), hashes(copied))
+
 	project := decode[struct {
 		Services map[string]struct {
 			Command     []string
@@ -167,8 +175,10 @@ func TestCompose(t *testing.T) {
 		s := project.Services[name]
 		require.Equal(t, "127.0.0.1", s.Ports[0].HostIP)
 		require.Equal(t, []string{"CMD", "/synod"}, s.Healthcheck.Test[:2])
+		folder := strings.ReplaceAll(s.Volumes[0].Source, "$$", "$") // config escapes its output again
+		require.Equal(t, filepath.Join(dir, name), folder)
 		containers = append(containers, &container{
-			host: name, root: t.TempDir(), volume: s.Volumes[0].Source, writable: s.Volumes[0].Target, args: s.Command, port: s.Ports[0].Target,
+			host: name, root: t.TempDir(), volume: folder, writable: s.Volumes[0].Target, args: s.Command, port: s.Ports[0].Target,
 			check: s.Healthcheck.Test[2:], restore: strings.Fields("store restore --home /node --replace --node node0:7700"),
 		})
 		publish(t, s.Ports[0].Published, i, containers[i])

@@ -14,7 +14,7 @@ import (
 
 // savedName returns the name of a deployment file in a backup.
 func savedName(target string) string {
-	if target == Compose { // which finds its file by name, so that the backup could replace the containers that run
+	if target == Compose { // which finds its file by name, and one from v0.9.0 or before would mount the backup into the live containers
 		return target + ".yaml.saved"
 	}
 	return target + ".yaml" // it holds keys, and the ignore files of released projects know only this name
@@ -23,6 +23,8 @@ func savedName(target string) string {
 // saveDeployments copies the deployment files of a network, which no command writes again. A failure is only a
 // warning, since the keys and the stores matter more.
 func (o backupOptions) saveDeployments(to string) {
+	d, _ := readDeployment(o.home) // a file with a mistake is saved too
+	d.warnIfMoved(o.warn)
 	for _, target := range []string{Compose, Kubernetes} {
 		name := target + ".yaml"
 		text, err := os.ReadFile(filepath.Join(o.home, name))
