@@ -123,7 +123,7 @@ func TestInterrupted(t *testing.T) {
 
 // written lists the files of a network of two nodes in the order in which Create writes them.
 func written(h Home) []string {
-	var out []string
+	out := []string{ignoreFile}
 	for i := range h.Nodes {
 		out = append(out, NodeName(i)+"/"+LeaderFile, NodeName(i)+"/"+HostFile)
 	}
@@ -157,6 +157,20 @@ func removing(names ...string) func(*testing.T, string) {
 const otherSeed = "0000000000000000000000000000000000000000000000000000000000000000\n"
 
 // TestOpenRefuses: each conflict is one error that names the file, and nothing on disk changes.
+func TestGitIgnoresANewNetwork(t *testing.T) {
+	dir := t.TempDir()
+	_, err := Create(dir, params(1))
+	require.NoError(t, err)
+	require.Contains(t, strings.Split(contents(t, dir)[filepath.Join(dir, ".gitignore")], "\n"), "*")
+
+	dir = t.TempDir()
+	own := filepath.Join(dir, ".gitignore")
+	require.NoError(t, os.WriteFile(own, []byte("*.key\n"), 0o644))
+	_, err = Create(dir, params(1))
+	require.NoError(t, err)
+	require.Equal(t, "*.key\n", contents(t, dir)[own])
+}
+
 func TestOpenRefuses(t *testing.T) {
 	whole := t.TempDir()
 	_, err := Create(whole, params(2))
