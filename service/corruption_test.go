@@ -30,7 +30,7 @@ func requireRemedy(t *testing.T, err error) {
 }
 
 func TestACorruptStoreNamesItsRemedy(t *testing.T) {
-	for _, pattern := range []string{"*.log", "SYNOD"} {
+	for _, pattern := range []string{"0*.wal", "SYNOD"} {
 		c, _ := soleMember(t, "")
 		paths, err := filepath.Glob(filepath.Join(c.Dir, storeDir, pattern))
 		require.NoError(t, err)

@@ -157,7 +157,7 @@ func TestWhenALogIsPadded(t *testing.T) {
 	} {
 		file, err := vfs.NewMem().Create("log", vfs.WriteCategoryUnspecified)
 		require.NoError(t, err)
-		log := &paddedLog{File: file, size: int64(c.zeros), average: int64(c.added)}
+		log := &paddedLog{File: file, size: int64(c.zeros), average: int64(c.added), onSync: func(int64) {}}
 		_, err = log.Write(make([]byte, c.added))
 		require.NoError(t, errors.Join(err, log.SyncData()))
 		info, err := file.Stat()

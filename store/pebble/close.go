@@ -86,6 +86,7 @@ func (db *database) seal() error {
 // abandon closes pebble, if it is open and can be closed.
 func (db *database) abandon() error {
 	defer releaseFiles(db.fileShare)
+	defer db.fuse.closeLogEnd()
 	close(db.fuse.closing)
 	if db.pebble == nil || db.wedged.Load() {
 		return nil

@@ -117,17 +117,16 @@ type fileKind struct {
 
 func fileKinds() []fileKind {
 	return []fileKind{
-		{"newest log", "*.log", 0}, {"older log", "*.log", 1}, {"table", "*.sst", 0}, {"manifest", "MANIFEST-*", 0},
+		{"newest log", "0*.wal", 0}, {"older log", "0*.wal", 1}, {"table", "*.sst", 0}, {"manifest", "MANIFEST-*", 0},
 		{"options", "OPTIONS-*", 0}, {"manifest marker", "marker.manifest.*", 0}, {"format marker", "marker.format-version.*", 0},
-		{"marker", markerName, 0}, {"list of logs", logListName, 0}, {"lock", lockName, 0},
+		{"marker", markerName, 0}, {"list of logs", logListName, 0}, {"end of the log", logEndName, 0}, {"lock", lockName, 0},
 	}
 }
 
 // damageKind changes a file in place. data is its content without a log's padding.
 type damageKind struct {
-	name  string
-	atEnd bool // nothing intact follows it
-	do    func(f *os.File, data []byte) error
+	name string
+	do   func(f *os.File, data []byte) error
 }
 
 func damageKinds() []damageKind {
@@ -151,22 +150,22 @@ func damageKinds() []damageKind {
 	sector := func(size int) int { return (size - 2048) &^ 511 } // in the last block of a log, before many groups
 	flip := func(b byte) byte { return b ^ 4 }
 	return []damageKind{
-		{"first byte flipped", false, overwrite(start, 1, flip)},
-		{"middle byte flipped", false, overwrite(middle, 1, flip)},
-		{"last byte flipped", true, overwrite(end, 1, flip)},
-		{"sector zeroed", false, overwrite(sector, 512, func(byte) byte { return 0 })},
-		{"sector garbled", false, overwrite(sector, 512, func(b byte) byte { return b*31 + 7 })},
-		{"last byte cut", true, cut(end)},
-		{"half cut", true, cut(middle)},
-		{"emptied", true, cut(start)},
-		{"text appended", false, func(f *os.File, _ []byte) error {
+		{"first byte flipped", overwrite(start, 1, flip)},
+		{"middle byte flipped", overwrite(middle, 1, flip)},
+		{"last byte flipped", overwrite(end, 1, flip)},
+		{"sector zeroed", overwrite(sector, 512, func(byte) byte { return 0 })},
+		{"sector garbled", overwrite(sector, 512, func(b byte) byte { return b*31 + 7 })},
+		{"last byte cut", cut(end)},
+		{"half cut", cut(middle)},
+		{"emptied", cut(start)},
+		{"text appended", func(f *os.File, _ []byte) error {
 			info, err := f.Stat()
 			if err == nil {
 				_, err = f.WriteAt([]byte("the log was rotated\n"), info.Size())
 			}
 			return err
 		}},
-		{"deleted", false, func(f *os.File, _ []byte) error { return os.Remove(f.Name()) }},
+		{"deleted", func(f *os.File, _ []byte) error { return os.Remove(f.Name()) }},
 	}
 }
 
@@ -186,8 +185,6 @@ type moment struct {
 	name string
 	run  func(v *victim, damage func(dir string)) string
 }
-
-const afterACrash = "after a crash"
 
 func moments() []moment {
 	// whileOpen goes on writing after the damage, and ignores what Close has to say about it.
@@ -215,7 +212,7 @@ func moments() []moment {
 			_ = v.run(func() { damage(v.dir) })
 			return v.dir
 		}},
-		{afterACrash, func(v *victim, damage func(string)) (copied string) {
+		{"after a crash", func(v *victim, damage func(string)) (copied string) {
 			require.NoError(v.t, v.run(func() { copied = v.crash() }))
 			damage(copied)
 			return copied
@@ -228,8 +225,8 @@ func moments() []moment {
 	}
 }
 
-// Any damage to any file at any moment is refused as corruption, or loses nothing. Only the end of the
-// newest log after a crash may be lost. Verify reports at least what Open and a scan report.
+// Any damage to any file at any moment is refused as corruption, or loses nothing.
+// Verify reports at least what Open and a scan report.
 func TestDamageIsRefusedOrHarmless(t *testing.T) {
 	stride := long.Width(4, 1) // the quick form takes a diagonal, which has every pair of two properties
 	for i, when := range moments() {
@@ -241,7 +238,7 @@ func TestDamageIsRefusedOrHarmless(t *testing.T) {
 		})
 		for j, kind := range fileKinds() {
 			for k, how := range damageKinds() {
-				lostLog := kind.pattern == "*.log" && how.name == "deleted" // the likeliest accident runs at every moment
+				lostLog := kind.pattern == "0*.wal" && how.name == "deleted" // the likeliest accident runs at every moment
 				if (i+j+k)%stride != 0 && !lostLog {
 					continue
 				}
@@ -262,9 +259,7 @@ func checkDamage(t *testing.T, when moment, kind fileKind, how damageKind) {
 		require.ErrorIs(t, verdict, ErrCorrupt)
 		return
 	}
-	if looksTorn := when.name == afterACrash && kind == fileKinds()[0] && how.atEnd; !looksTorn {
-		require.Zero(t, lost, "of %d durable writes", len(v.sizes))
-	}
+	require.Zero(t, lost, "of %d durable writes", len(v.sizes))
 }
 
 // A read that meets a damaged table fails the store at once, for those who wait for that.

@@ -138,7 +138,7 @@ func listing(t *testing.T, dir string) map[string]string {
 func TestVersion(t *testing.T) {
 	dir := realTempDir(t)
 	require.NoError(t, with(dir, Config{}, nothing))
-	require.NoError(t, os.WriteFile(dir+"/"+markerName, []byte("synod store 2 ready\n"), 0o600))
+	require.NoError(t, os.WriteFile(dir+"/"+markerName, []byte("synod store 3 ready\n"), 0o600))
 	before := listing(t, dir)
 	err := with(dir, Config{}, nothing)
 	require.ErrorIs(t, err, ErrVersion)

@@ -20,11 +20,14 @@ func Exists(dir string) (bool, error) {
 	return slices.Contains(names, markerName) || slices.ContainsFunc(names, isEngineFile), err
 }
 
+// IsStoreFile reports whether a store of any release gives such a name to a file in its directory.
+func IsStoreFile(name string) bool { return isEngineFile(name) || isOwnFile(name) }
+
 // UnrelatedFiles returns the sorted names in dir that belong neither to a store nor to the operating
 // system. An existing store ignores them, but a new one cannot be created beside them.
 func UnrelatedFiles(dir string) ([]string, error) {
 	names, err := vfs.Default.List(dir)
-	names = slices.DeleteFunc(names, func(name string) bool { return isEngineFile(name) || isOwnFile(name) || isSystemFile(name) })
+	names = slices.DeleteFunc(names, func(name string) bool { return IsStoreFile(name) || isSystemFile(name) })
 	slices.Sort(names)
 	return names, err
 }
@@ -49,14 +52,17 @@ func fileNumbers(names []string, prefix, suffix string) []uint64 {
 	return numbers
 }
 
-// isEngineFile reports whether pebble gives its files such a name.
+// isEngineFile reports whether one of pebble's files has such a name, in pebble or on the disk.
 func isEngineFile(name string) bool {
 	if parts := strings.Split(name, "."); len(parts) == 4 && parts[0] == "marker" { // marker.NAME.NUMBER.VALUE
 		_, numbered := fileNumber(parts[2], "", "")
 		_, err := strconv.ParseUint(strings.TrimPrefix(parts[3], "MANIFEST-"), 10, 64)
 		return numbered && err == nil
 	}
-	forms := [][2]string{{"", ".log"}, {"", ".sst"}, {"", ".blob"}, {"MANIFEST-", ""}, {"OPTIONS-", ""}, {"temporary.", ".dbtmp"}}
+	forms := [][2]string{
+		{"", engineLogEnding}, {"", storedLogEnding}, {"", ".sst"}, {"", ".blob"},
+		{"MANIFEST-", ""}, {"OPTIONS-", ""}, {"temporary.", ".dbtmp"},
+	}
 	return slices.ContainsFunc(forms, func(form [2]string) bool {
 		_, ok := fileNumber(name, form[0], form[1])
 		return ok
@@ -66,7 +72,7 @@ func isEngineFile(name string) bool {
 // isOwnFile reports whether name is the lock or one of the files that this package adds to pebble's.
 func isOwnFile(name string) bool {
 	base := strings.TrimSuffix(name, ".tmp")
-	return name == lockName || base == markerName || base == logListName
+	return name == lockName || base == markerName || base == logListName || name == logEndName
 }
 
 // isSystemFile reports whether operating systems put such a name into otherwise empty directories.

@@ -17,8 +17,7 @@ const someLog = 7
 func chunkOf(payload []byte) []byte {
 	b := append(chunkClaiming(someLog, 0), payload...)
 	binary.LittleEndian.PutUint16(b[4:], uint16(len(payload)))
-	sum := updateChecksum(0, b[6:])
-	binary.LittleEndian.PutUint32(b, (sum>>15|sum<<17)+0xa282ead8)
+	binary.LittleEndian.PutUint32(b, checksum(b[6:]))
 	return b
 }
 
@@ -29,28 +28,6 @@ func TestShortestChunkAndLegacyTypes(t *testing.T) {
 	for kind, legacy := range []bool{false, true, true, true, true, false} {
 		b[6] = byte(kind)
 		require.Equal(t, legacy, readChunk(b, someLog).legacy, "type %d", kind)
-	}
-}
-
-func TestSearchAfterAnInvalidChunk(t *testing.T) {
-	garbage, valid := bytes.Repeat([]byte{0xff}, 30), chunkOf(nil)
-	torn := chunkOf(slices.Concat(valid, garbage))
-	torn[0]++
-	atEnd := logBlockBytes - len(torn)
-	for name, c := range map[string]struct {
-		rest         []byte
-		offset, want int
-	}{
-		"no header, and no chunk after it": {garbage, 0, len(garbage)},
-		"no header":                        {slices.Concat(garbage[:12], valid), 0, 12},
-		"a torn payload is skipped":        {torn, 0, len(torn)},
-		"also at the end of its block":     {torn, atEnd, len(torn)},
-		"a length beyond the block":        {torn[:len(torn)-1], atEnd + 1, chunkHeaderBytes},
-		"the file ends in the payload":     {torn[:len(torn)-1], 0, len(torn) - 1},
-	} {
-		invalid := readChunk(c.rest, someLog)
-		invalid.offset = int64(c.offset)
-		require.Equal(t, c.want, skipInvalid(invalid, slices.Clip(c.rest), someLog), name)
 	}
 }
 
@@ -65,7 +42,7 @@ func TestZerosEndABlockOnlyIfNoHeaderFits(t *testing.T) {
 // validChunks reports for each chunk of a log whether it is valid.
 func validChunks(t *testing.T, log []byte) (valid []bool) {
 	disk := restored(t, map[string]string{logName(someLog): string(log)})
-	require.NoError(t, scanLog(disk, home, someLog, func(c chunk) bool {
+	require.NoError(t, scanLog(renamedLogs{disk}, home, someLog, func(c chunk) bool {
 		valid = append(valid, c.valid)
 		return c.valid
 	}))
@@ -83,18 +60,17 @@ func TestProofsThatAnInvalidChunkWasSynced(t *testing.T) {
 		"synced beyond it":            {[]int{0, 0, 10, garbage, fourth + 1}, fourth},
 		"one rise":                    {[]int{0, 0, 10, garbage, 10, 11, 11}, torn},
 		"two rises":                   {[]int{0, 0, 10, garbage, 10, 11, 12}, fourth},
-		"a rise from a lower claim":   {[]int{0, 0, 10, garbage, 9, 11, 12}, torn},
 		"the first invalid one is it": {[]int{garbage, 0, garbage, 1}, 0},
 	} {
 		var log []byte
 		for _, claim := range c.claims {
 			if claim == garbage {
-				log = append(log, bytes.Repeat([]byte{0xff}, chunkHeaderBytes)...)
+				log = append(log, bytes.Repeat([]byte{0xff}, logBlockBytes-len(log)%logBlockBytes)...)
 			} else {
 				log = append(log, chunkClaiming(someLog, uint64(claim))...)
 			}
 		}
-		_, err := checkNewestLog(restored(t, map[string]string{logName(someLog): string(log)}), home, someLog)
+		_, err := checkNewestLog(renamedLogs{restored(t, map[string]string{logName(someLog): string(log)})}, home, someLog, logEnd{})
 		if c.damagedAt == torn {
 			require.NoError(t, err, name)
 		} else {

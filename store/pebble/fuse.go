@@ -36,6 +36,8 @@ type fuse struct {
 	closing chan struct{} // lets jobs that wait go
 	stale   staleTail     // set before pebble opens
 	logs    []uint64      // the last list of listLogs, whose calls never overlap
+
+	logEnd atomic.Pointer[vfs.File] // nil unless pebble is open for writing
 }
 
 // Modes of a fuse.
@@ -46,7 +48,7 @@ const (
 )
 
 func newFuse(under vfs.FS, dir string, onBlow func(error)) *fuse {
-	return &fuse{FS: under, dir: dir, onBlow: onBlow, closing: make(chan struct{})}
+	return &fuse{FS: renamedLogs{under}, dir: dir, onBlow: onBlow, closing: make(chan struct{})}
 }
 
 // blow makes err the store's failure, unless it has one. The remedy for corruption depends on what the store is for,
@@ -140,8 +142,8 @@ func (f *fuse) openLog(open func() (vfs.File, error)) vfs.File {
 
 func (f *fuse) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	open := func() (vfs.File, error) { return f.FS.Create(name, c) }
-	if isLog(name) {
-		return &paddedLog{File: f.openLog(open)}, nil
+	if log, isLog := fileNumber(f.PathBase(name), "", engineLogEnding); isLog {
+		return &paddedLog{File: f.openLog(open), onSync: func(end int64) { f.noteSynced(logEnd{log, end}) }}, nil
 	}
 	f.syncBeforeMarker(name)
 	if isManifest(f.PathBase(name)) {

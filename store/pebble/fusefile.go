@@ -3,7 +3,6 @@ package pebble
 import (
 	"io"
 	"io/fs"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -67,8 +66,6 @@ type fusedDir struct {
 }
 
 func (d *fusedDir) Sync() error { d.fuse.pretend(d.File.Sync); return nil }
-
-func isLog(name string) bool { return strings.HasSuffix(name, ".log") }
 
 // muteFile is a file that never fails: one of the log, or one that pretends to be there because the fuse was blown.
 type muteFile struct {

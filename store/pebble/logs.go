@@ -21,7 +21,8 @@ const (
 	logListMax      = 1024 // far more logs than can be unflushed
 )
 
-func logName(n uint64) string { return fmt.Sprintf("%06d.log", n) }
+// logName returns pebble's name of a log.
+func logName(n uint64) string { return fmt.Sprintf("%06d%s", n, engineLogEnding) }
 
 func encodeLogList(logs []uint64) string {
 	var text []byte
@@ -42,7 +43,7 @@ func (f *fuse) listLogs() {
 		if err != nil {
 			return err
 		}
-		logs := append(fileNumbers(names, "", ".log"), f.logs...)
+		logs := append(fileNumbers(names, "", engineLogEnding), f.logs...)
 		slices.Sort(logs)
 		logs = slices.Compact(logs)
 		f.logs = logs[max(0, len(logs)-logListMax):]
@@ -53,6 +54,10 @@ func (f *fuse) listLogs() {
 // checkLogs returns an error if a log with unflushed writes is missing or damaged. Otherwise it returns
 // what pebble must not replay. Only in a store that was not closed may the newest log be incomplete.
 func checkLogs(disk vfs.FS, dir string, closed bool) (staleTail, error) {
+	recorded, err := readLogEnd(disk, dir) // first, or a writer whose lock is hidden could move it beyond the logs
+	if err != nil {
+		return staleTail{}, err
+	}
 	names, err := disk.List(dir)
 	if err != nil {
 		return staleTail{}, err
@@ -61,10 +66,13 @@ func checkLogs(disk vfs.FS, dir string, closed bool) (staleTail, error) {
 	if err != nil {
 		return staleTail{}, err
 	}
-	logs := slices.DeleteFunc(fileNumbers(names, "", ".log"), func(n uint64) bool { return n < m.firstLog })
+	logs := slices.DeleteFunc(fileNumbers(names, "", engineLogEnding), func(n uint64) bool { return n < m.firstLog })
 	err = checkListedLogs(disk, dir, logs, m)
 	if hasList := !errors.Is(err, fs.ErrNotExist); err == nil || !hasList {
 		err = checkFirstLog(names, logs, m, hasList)
+	}
+	if err == nil && recorded.log > 0 { // an interrupted copy over an older store can leave an older list
+		err = checkPresent(recorded.log, logs, m)
 	}
 	if err != nil || len(logs) == 0 {
 		return staleTail{}, err
@@ -78,7 +86,7 @@ func checkLogs(disk vfs.FS, dir string, closed bool) (staleTail, error) {
 	if closed {
 		return staleTail{}, checkClosedLog(disk, dir, newest)
 	}
-	return checkNewestLog(disk, dir, newest)
+	return checkNewestLog(disk, dir, newest, recorded)
 }
 
 // checkListedLogs returns an error if a listed log is neither present nor flushed.
@@ -87,20 +95,27 @@ func checkListedLogs(disk vfs.FS, dir string, present []uint64, m manifest) erro
 	if err != nil {
 		return err
 	}
-	listed := fileNumbers(strings.Fields(text), "", ".log")
+	listed := fileNumbers(strings.Fields(text), "", engineLogEnding)
 	if encodeLogList(listed) != text {
 		return fmt.Errorf("%s fails its checksum", logListName)
 	}
 	for _, n := range listed {
-		if n < m.firstLog || slices.Contains(present, n) {
-			continue
+		if err := checkPresent(n, present, m); err != nil {
+			return err
 		}
-		if m.cut {
-			return lostEdit(m, n)
-		}
-		return missingLog(n)
 	}
 	return nil
+}
+
+// checkPresent returns an error if a log that has existed is neither present nor flushed.
+func checkPresent(log uint64, present []uint64, m manifest) error {
+	switch {
+	case log < m.firstLog || slices.Contains(present, log):
+		return nil
+	case m.cut:
+		return lostEdit(m, log)
+	}
+	return missingLog(log)
 }
 
 // checkFirstLog returns an error if the oldest log that the manifest needs is missing. This is the only

@@ -52,14 +52,15 @@ func edited(t *testing.T, content map[string]string, log uint64, edit func([]byt
 	return restored(t, content)
 }
 
-// Damage before the last few synced batches is reported, however large the batches are.
+// After a power cut, damage before the last block and the last few synced batches is reported, however
+// large the batches are.
 func TestDamageToADurableBatchIsReported(t *testing.T) {
 	for _, size := range []int{50, 2000, 20_000, 70_000} {
-		count := min(1_500_000/size, 100)
+		count := min(1_500_000/size, max(100, 40_000/size))
 		content := crashedWithValues(t, slices.Repeat([]int{size}, count))
 		log := slices.Max(logsOf(content))
 		text := content[logName(log)]
-		protected := strings.Index(text, fmt.Sprintf("k%04d", count-5))
+		protected := strings.Index(text, fmt.Sprintf("k%04d", count-5)) / logBlockBytes * logBlockBytes
 		require.Greater(t, protected, size)
 		for at := 0; at < protected; at += max(1, protected/long.N(4, 100)) {
 			disk := edited(t, content, log, func(b []byte) { b[at] ^= 1 << (at % 8) })
@@ -78,7 +79,7 @@ func TestADamagedLogNumberIsNoTrailer(t *testing.T) {
 		disk := edited(t, content, log, func(b []byte) { b[7]++ })
 		err := with(home, Config{fs: disk}, nothing)
 		require.ErrorIs(t, err, ErrCorrupt, logName(log))
-		require.ErrorContains(t, err, logName(log)+" is damaged at offset 0")
+		require.ErrorContains(t, err, storedPath(logName(log))+" is damaged at offset 0")
 	}
 }
 
@@ -86,7 +87,7 @@ func TestATruncatedClosedLogIsReported(t *testing.T) {
 	content := crashedWithValues(t, slices.Repeat([]int{20_000}, 80))
 	log := logsOf(content)[1]
 	text, cuts := content[logName(log)], 0
-	require.NoError(t, scanLog(restored(t, content), home, log, func(c chunk) bool {
+	require.NoError(t, scanLog(renamedLogs{restored(t, content)}, home, log, func(c chunk) bool {
 		content[logName(log)] = text[:c.offset]
 		require.ErrorIs(t, with(home, Config{fs: restored(t, content)}, nothing), ErrCorrupt, "cut at %d", c.offset)
 		cuts++
@@ -101,7 +102,7 @@ func TestAWriteTornAtItsStartIsNoCorruption(t *testing.T) {
 		content := crashedWithValues(t, append(slices.Repeat([]int{500}, durable), 70_000))
 		log := slices.Max(logsOf(content))
 		var start int64 // of the last batch
-		require.NoError(t, scanLog(restored(t, content), home, log, func(c chunk) bool {
+		require.NoError(t, scanLog(renamedLogs{restored(t, content)}, home, log, func(c chunk) bool {
 			if c.offset < logBlockBytes {
 				start = c.offset
 			}
@@ -125,24 +126,13 @@ func TestAWriteTornAtItsStartIsNoCorruption(t *testing.T) {
 	}
 }
 
-// The chunks that follow a damaged header in its block prove that it was synced.
-func TestADamagedHeaderDoesNotHideItsBlock(t *testing.T) {
-	content := crashedWithValues(t, slices.Repeat([]int{100}, 20))
-	log := slices.Max(logsOf(content))
-	for bit := range 8 * chunkHeaderBytes {
-		disk := edited(t, content, log, func(b []byte) { b[bit/8] ^= 1 << (bit % 8) })
-		require.ErrorIs(t, with(home, Config{fs: disk}, nothing), ErrCorrupt, "bit %d", bit)
-	}
-}
-
 // chunkClaiming returns a valid chunk of a log, which says how many bytes were synced.
 func chunkClaiming(log, synced uint64) []byte {
 	b := make([]byte, chunkHeaderBytes)
 	b[6] = 9 // the type of a whole record
 	binary.LittleEndian.PutUint32(b[7:], uint32(log))
 	binary.LittleEndian.PutUint64(b[11:], synced)
-	sum := updateChecksum(0, b[6:])
-	binary.LittleEndian.PutUint32(b, (sum>>15|sum<<17)+0xa282ead8)
+	binary.LittleEndian.PutUint32(b, checksum(b[6:]))
 	return b
 }
 
@@ -158,6 +148,7 @@ func TestChunksInATornValueAreNoCorruption(t *testing.T) {
 	}{
 		"the end is lost":                {4096, 8192, []uint64{2000, 2001, 2002}},
 		"the start is lost, claims high": {start, 2048, []uint64{1 << 40}},
+		"the start is lost, claims near": {start, 2048, []uint64{2000, 2001, 2002}},
 		"the start is lost, claims low":  {start, 2048, []uint64{0, 1, 2}},
 	} {
 		disk := edited(t, content, log, func(b []byte) {

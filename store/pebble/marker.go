@@ -13,17 +13,21 @@ import (
 )
 
 // The marker file says that a directory is a store of ours, of which version, and in which state.
+//
+// Version 2 differs from version 1, which v0.9.0 was the last release to write, only in the names of the
+// logs and in the file SYNOD.end. Earlier releases do not see those logs. The version makes them refuse
+// the store as a later one, where they would otherwise call it corrupt, or open it without its newest writes.
 const (
 	markerName     = "SYNOD"
 	markerPrefix   = "synod store "
-	markerCreating = markerPrefix + "1 creating\n" // nothing was ever reported as written
-	markerOpen     = markerPrefix + "1 open\n"     // in use, or left by a crash
-	markerClosed   = markerPrefix + "1 closed "    // and the seal
+	markerCreating = markerPrefix + "2 creating\n" // nothing was ever reported as written
+	markerOpen     = markerPrefix + "2 open\n"     // in use, or left by a crash
+	markerClosed   = markerPrefix + "2 closed "    // and the seal
 	markerBytesMax = 128
 	lockName       = "LOCK"
 )
 
-// readMarker is the marker's content, "" if the directory is empty. ErrForeign if it holds files but no marker.
+// readMarker is the marker's content as of version 2, "" if the directory is empty. ErrForeign if it holds files but no marker.
 func readMarker(disk vfs.FS, dir string) (string, error) {
 	names, err := disk.List(dir)
 	if err != nil {
@@ -44,9 +48,9 @@ func readMarker(disk vfs.FS, dir string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("pebble: open %s: %w", dir, err)
 	}
-	switch {
-	case m == markerCreating || m == markerOpen || strings.HasPrefix(m, markerClosed):
-		return m, nil
+	switch current := strings.Replace(m, markerPrefix+"1 ", markerPrefix+"2 ", 1); {
+	case current == markerCreating || current == markerOpen || strings.HasPrefix(current, markerClosed):
+		return current, nil
 	case namesOtherVersion(m):
 		return "", fmt.Errorf("%w: %s: marker %q", ErrVersion, dir, m)
 	default:
@@ -60,7 +64,7 @@ func isFormatMarker(name string) bool { return strings.HasPrefix(name, "marker.f
 func namesOtherVersion(marker string) bool {
 	var version uint
 	_, err := fmt.Sscanf(marker, markerPrefix+"%d", &version)
-	return err == nil && version != 1
+	return err == nil && version != 1 && version != 2
 }
 
 // sealed is the marker of a closed store: a hash over the named files, without the content of tables, whose blocks have

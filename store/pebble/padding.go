@@ -18,6 +18,8 @@ type paddedLog struct {
 	size    int64 // where the zeros end
 	synced  int64 // end, at the last sync
 	average int64 // moving average of the bytes per sync
+
+	onSync func(end int64) // called after each sync
 }
 
 func (l *paddedLog) Write(p []byte) (int, error) {
@@ -36,5 +38,9 @@ func (l *paddedLog) SyncData() error {
 		}
 		l.size = l.end + paddingBytes
 	}
-	return l.File.SyncData()
+	if err := l.File.SyncData(); err != nil {
+		return err
+	}
+	l.onSync(l.end)
+	return nil
 }

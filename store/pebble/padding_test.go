@@ -36,7 +36,7 @@ func TestAnUnusedLogIsNotPadded(t *testing.T) {
 func TestPaddingFollowsTheSizeOfSyncs(t *testing.T) {
 	file, err := vfs.NewMem().Create("log", vfs.WriteCategoryUnspecified)
 	require.NoError(t, err)
-	log := &paddedLog{File: file}
+	log := &paddedLog{File: file, onSync: func(int64) {}}
 	var written []byte
 	zerosAfter := func(syncs, size int) int {
 		for range syncs {

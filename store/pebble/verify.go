@@ -55,7 +55,7 @@ func (db *database) verify(cfg Config, lock *cockroach.Lock, marker string, more
 	err := checkFormat(readOnly, db.dir)
 	closed := marker != markerOpen
 	if err == nil && closed {
-		err = checkSeal(disk, db.dir, marker)
+		err = checkSeal(renamedLogs{disk}, db.dir, marker)
 	}
 	if err == nil { // also under a seal, which vouches for damage that was done before Close
 		readOnly.stale, err = checkLogs(readOnly, db.dir, closed)
@@ -70,7 +70,7 @@ func (db *database) verify(cfg Config, lock *cockroach.Lock, marker string, more
 	if err == nil || errors.Is(err, ErrVersion) {
 		return err
 	}
-	return corrupt(db.dir, err)
+	return corrupt(db.dir, withStoredNames(cfg.fs, db.dir, err))
 }
 
 func checkFormat(disk vfs.FS, dir string) error {

@@ -46,7 +46,7 @@ func TestMissingFileIsNoticedOrHarmless(t *testing.T) {
 			} else if isLog(name) {
 				refused++
 				require.ErrorIs(t, err, ErrCorrupt)
-				require.ErrorContains(t, err, name)
+				require.ErrorContains(t, err, storedPath(name))
 				require.True(t, maps.Equal(rest, files(t, disk)), "a refused store is unchanged")
 			}
 		}
@@ -90,8 +90,9 @@ func TestEarlierSealCoversUnrelatedFiles(t *testing.T) {
 	disk, _ := filled(t)
 	content := files(t, disk)
 	delete(content, markerName)
+	delete(content, logEndName)
 	content["notes.txt"] = "there at Close"
-	seal, err := sealed(restored(t, content), home, slices.Sorted(maps.Keys(content)))
+	seal, err := sealed(renamedLogs{restored(t, content)}, home, slices.Sorted(maps.Keys(content)))
 	require.NoError(t, err)
 	content[markerName], content[".DS_Store"] = seal, "came later"
 	require.NoError(t, with(home, Config{fs: restored(t, content)}, nothing))
@@ -205,7 +206,7 @@ func TestDamageAroundTheLogsIsNamed(t *testing.T) {
 	list := encodeLogList([]uint64{4, 5})
 	disk := restored(t, map[string]string{logListName: list, logName(4): ""})
 	require.NoError(t, checkListedLogs(disk, home, []uint64{4, 5}, manifest{firstLog: 4}))
-	require.ErrorContains(t, checkClosedLog(disk, home, 4), "is truncated")
+	require.ErrorContains(t, checkClosedLog(renamedLogs{disk}, home, 4), "is truncated")
 
 	disk = restored(t, map[string]string{logListName: strings.Replace(list, logName(5)+"\n", "", 1)})
 	require.ErrorContains(t, checkListedLogs(disk, home, []uint64{4}, manifest{firstLog: 4}), "fails its checksum")

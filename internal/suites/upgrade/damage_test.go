@@ -24,7 +24,7 @@ func TestStoredDamageIsNoticed(t *testing.T) {
 	}
 	from := t.TempDir()
 	recordingtest.Copy(t, filepath.Join(source.From, victim), filepath.Join(from, victim))
-	logs, err := filepath.Glob(filepath.Join(from, victim, "network", "node1", "db", "*.log"))
+	logs, err := filepath.Glob(filepath.Join(from, victim, "network", "node1", "db", "[0-9]*.[lw][oa][gl]")) // .log up to v0.9.0, then .wal
 	require.NoError(t, err)
 	require.NotEmpty(t, logs)
 	for _, path := range logs {

@@ -47,7 +47,7 @@ func TestResetDeletesOnlyTheStore(t *testing.T) {
 	}
 	left, err := os.ReadDir(folder.StoreDir(folders[1]))
 	require.NoError(t, err)
-	require.Empty(t, left, "storeFiles misses a name")
+	require.Empty(t, left, "pebble.IsStoreFile misses a name")
 	require.NoError(t, folder.WithStore(t.Context(), folders[0], func(_ context.Context, st store.Store) error {
 		_, err := st.Get([]byte("old"))
 		require.ErrorIs(t, err, store.ErrNotFound)

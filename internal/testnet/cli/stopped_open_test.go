@@ -125,7 +125,7 @@ func TestStoreThatChangesIsNotOpenedForWriting(t *testing.T) {
 	t.Parallel()
 	at := placeWithKeys(t, "a")
 	require.ErrorIs(t, openOnDemand(t.Context(), at, func(ctx context.Context, st store.Store) error {
-		require.NoError(t, os.WriteFile(filepath.Join(folder.StoreDir(at.Home), "999999.log"), nil, 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(folder.StoreDir(at.Home), "999999.wal"), nil, 0o600))
 		require.ErrorIs(t, putKeys(ctx, st, "new", "a"), pebble.ErrLocked)
 		return nil
 	}), pebble.ErrLocked)
