@@ -10,12 +10,15 @@ import (
 
 // checkTrustPeriod refuses a node that would trust former validators for ever without having been told to.
 func (c *settings) checkTrustPeriod() error {
-	stakeChanges := c.Engine.Stake && c.extensions.Staked != nil && !c.extensions.FixedStake
-	if stakeChanges && c.CatchUp.TrustPeriod == 0 && !c.offline {
+	if c.stakeChanges() && c.CatchUp.TrustPeriod == 0 && !c.offline {
 		return errors.New("node: Config.CatchUp.TrustPeriod is missing, and this ledger's validators can change: " +
 			"set it, or a kvledger's App.TrustPeriod, below the unbonding period, or to light.Forever if former validators stay honest")
 	}
 	return nil
+}
+
+func (c *settings) stakeChanges() bool {
+	return c.Engine.Stake && c.extensions.Staked != nil && !c.extensions.FixedStake
 }
 
 func (c *settings) hasTrustPeriod() bool {

@@ -1,7 +1,9 @@
 package service
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -13,6 +15,7 @@ import (
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/store/pebble"
 )
@@ -91,6 +94,32 @@ func TestAnUnwritableGenerationFileIsRefused(t *testing.T) {
 	require.ErrorContains(t, second(openOnce(t, c)), file)
 	require.NoError(t, os.Remove(file+".tmp"))
 	require.NoError(t, second(openOnce(t, c)))
+}
+
+func TestNewNodeGuardsAPebbleStoreByDefault(t *testing.T) {
+	dir, stop := filepath.Join(t.TempDir(), "db"), errors.New("stop")
+	run := func(id ID) error {
+		return registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+			db, err := pebble.Open(s, dir, pebble.Config{})
+			require.NoError(t, err)
+			network, err := simnet.New(simnet.Config{}).Join(ctx, id, simnet.NodeConfig{})
+			require.NoError(t, err)
+			_, err = NewNode(ctx, s, NodeConfig{Network: network, Store: db})
+			return cmp.Or(err, stop)
+		})
+	}
+	require.ErrorIs(t, run("a"), stop)
+	older := filepath.Join(t.TempDir(), "copy")
+	require.NoError(t, os.CopyFS(older, os.DirFS(dir)))
+	require.ErrorIs(t, run("a"), stop)
+	require.NoError(t, errors.Join(os.RemoveAll(dir), os.Rename(older, dir)))
+	require.ErrorIs(t, run("a"), ErrDataLost)
+
+	require.NoError(t, os.RemoveAll(dir))
+	require.ErrorIs(t, run("a"), ErrDataLost)
+	require.ErrorIs(t, run("b"), stop, "a replacement in the same directory")
+	require.NoError(t, errors.Join(os.RemoveAll(dir), os.RemoveAll(dir+".generation")))
+	require.ErrorIs(t, run("a"), stop, "a new cluster")
 }
 
 func kindsOf(s Status) (kinds []health.Kind) {

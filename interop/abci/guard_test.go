@@ -1,6 +1,7 @@
 package abci
 
 import (
+	"context"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,8 +13,10 @@ import (
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/recovery"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/store/pebble"
 )
 
 func TestVoteFromLetsAStaleValidatorReturn(t *testing.T) {
@@ -50,6 +53,26 @@ func TestVoteFromLetsAStaleValidatorReturn(t *testing.T) {
 	n = restart(n, older)
 	n.reach(0)
 	require.ErrorIs(t, restart(n, replaced).failure(), recovery.ErrStale)
+}
+
+func TestAPebbleStoreIsGuardedByDefault(t *testing.T) {
+	t.Parallel()
+	c, dir := newCluster(t, tendermint.Protocol(), 1), filepath.Join(t.TempDir(), "db")
+	run := func() error {
+		return registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+			db, err := pebble.Open(s, dir, pebble.Config{})
+			require.NoError(t, err)
+			n := c.startOn(0, serveApp(t, &journal{}), db)
+			defer n.stop()
+			return n.await(func(s Status) bool { return s.Height >= 2 })
+		})
+	}
+	require.NoError(t, run())
+	require.NoError(t, run())
+	require.NoError(t, os.RemoveAll(dir))
+	require.ErrorIs(t, run(), recovery.ErrStale)
+	require.NoError(t, os.RemoveAll(dir+".generation"))
+	require.NoError(t, run())
 }
 
 func TestVoteFromOutlastsACrashDuringTheStart(t *testing.T) {

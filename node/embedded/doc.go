@@ -1,7 +1,8 @@
 // Package embedded runs a chain node inside your own program, with what it needs in production.
 // [Start] opens the store, refuses one that was emptied or replaced by an older copy, logs the node's
 // conditions, such as a lost quorum or a nearly full disk, and exports its metrics. It makes a libp2p
-// host, unless you give it a network. The ledger and the consensus engine are yours. node.Start alone does none of this.
+// host, unless you give it a network. The ledger and the consensus engine are yours. Of all this,
+// node.Start alone only refuses an emptied or older Pebble store.
 //
 // # Concurrency
 //

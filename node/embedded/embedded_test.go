@@ -25,6 +25,7 @@ import (
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/store/pebble"
 )
 
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
@@ -79,6 +80,26 @@ func TestARefusedStoreCanBeRestored(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, recovery.Rejoin(t.Context(), c.Store, recovery.Config{Genesis: g, Key: key, Stopped: time.Now(), GuardFile: c.GenerationFile}))
 	require.ErrorIs(t, startAndStop(t, c, g, key), errDone)
+}
+
+func TestAPebbleStoreHasExactlyOneGuard(t *testing.T) {
+	g, key := soleValidator()
+	for _, file := range []string{"", filepath.Join(t.TempDir(), "f")} {
+		dir := filepath.Join(t.TempDir(), "db")
+		run := func() error {
+			return registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+				db, err := pebble.Open(s, dir, pebble.Config{})
+				require.NoError(t, err)
+				return startAndStop(t, embedded.Config{Store: db, GenerationFile: file}, g, key)
+			})
+		}
+		require.ErrorIs(t, run(), errDone)
+		require.ErrorIs(t, run(), errDone)
+		require.NoError(t, os.RemoveAll(dir))
+		require.ErrorIs(t, run(), recovery.ErrStale)
+		_, err := os.Stat(dir + ".generation")
+		require.Equal(t, file == "", err == nil, "the default is used only without GenerationFile")
+	}
 }
 
 func TestMistakesAreNamed(t *testing.T) {

@@ -46,7 +46,7 @@ type Config struct {
 	// epochs in which the ledger names that key.
 	Standby bool
 	// VoteFrom is host.Config.VoteFrom: the way back for a validator that has lost its votes. Peers
-	// accept its new store only after node.RenewStore.
+	// accept its new store only after node.RenewStore, and the node only once its generation file is deleted.
 	VoteFrom uint64
 	// Versions says when an existing network switches to newer rules.
 	Versions host.VersionConfig

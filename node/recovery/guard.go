@@ -5,6 +5,7 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/origin"
+	"github.com/synodkit/synod/internal/ownguard"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/store"
 )
@@ -17,7 +18,8 @@ var ErrStale = process.ErrStale
 type Guard struct{ guard *process.Guard }
 
 // OpenGuard returns [ErrStale] if st is older than the file at path says. Otherwise it advances the
-// generation, creating the file if need be. Call it after Engine.InitStore and before node.Start.
+// generation, creating the file if need be. Call it after Engine.InitStore and before node.Start,
+// which then runs no guard of its own.
 func OpenGuard(ctx context.Context, path string, st store.Store, validator sign.PublicKey) (*Guard, error) {
 	g, err := process.OpenGuard(ctx, guardConfig(path, st, validator))
 	if err != nil {
@@ -26,6 +28,7 @@ func OpenGuard(ctx context.Context, path string, st store.Store, validator sign.
 	if err := g.Advance(ctx); err != nil {
 		return nil, err
 	}
+	ownguard.Set(st)
 	return &Guard{g}, nil
 }
 

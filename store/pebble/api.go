@@ -4,13 +4,19 @@ import (
 	"context"
 	"iter"
 
+	"github.com/synodkit/synod/internal/ownguard"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
 // DB is an open store. It implements [store.Store].
-type DB struct{ impl databaseMethods }
+type DB struct {
+	impl databaseMethods
+	guardMark
+}
+
+type guardMark = ownguard.Mark
 
 // databaseMethods hides pebble's generic types, which every importer would otherwise compile again.
 type databaseMethods interface {
@@ -36,10 +42,11 @@ func Open(s *registry.Scope, dir string, cfg Config) (*DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &DB{db}, nil
+	return &DB{impl: db}, nil
 }
 
-// Dir is the store's directory, with symbolic links resolved.
+// Dir is the store's directory, with symbolic links resolved. By it, nodes find the place of their generation file: see
+// package node/recovery. A store that wraps this one should have the method too.
 func (db *DB) Dir() string { return db.impl.Dir() }
 
 // Failed is the reason why the store has failed, or nil: something to wait for.

@@ -1,0 +1,58 @@
+package process
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/synodkit/synod/internal/durable"
+	"github.com/synodkit/synod/store"
+)
+
+const generationDirEnding = ".generation"
+
+// onDisk is a store that tells its directory, as pebble's does.
+type onDisk interface{ Dir() string }
+
+// GenerationFile returns a member's generation file in a directory. Its name has the member's, so that
+// neither a replacement nor another member on the same store inherits it.
+func GenerationFile(dir, member string) string {
+	return filepath.Join(dir, "generation-"+url.QueryEscape(member))
+}
+
+// DefaultGenerationFile returns a member's generation file for a store in the directory DIR, and makes that
+// file's directory, which is DIR.generation. It returns "" for a store that tells no directory.
+//
+// If DIR's parent is read-only, as that of a mounted volume often is, the directory is DIR/.generation. A
+// copy of all of DIR then takes the file along, but "rm DIR/*" and a copy of the store's files do not.
+func DefaultGenerationFile(st store.Store, member string) (string, error) {
+	return defaultGenerationFile(st, member, durable.MakeDir)
+}
+
+func defaultGenerationFile(st store.Store, member string, makeDir func(string) error) (string, error) {
+	located, ok := st.(onDisk)
+	if !ok {
+		return "", nil
+	}
+	if _, err := os.Stat(located.Dir()); errors.Is(err, fs.ErrNotExist) { // it is on another kind of file system
+		return "", nil
+	}
+	storeDir, err := filepath.Abs(located.Dir())
+	if err != nil {
+		return "", err
+	}
+	dir := storeDir + generationDirEnding
+	err = makeDir(dir)
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
+		dir = filepath.Join(storeDir, generationDirEnding)
+		err = makeDir(dir)
+	}
+	if err != nil {
+		return "", fmt.Errorf("recovery: making the directory of the store's generation file: %w", err)
+	}
+	return GenerationFile(dir, member), nil
+}

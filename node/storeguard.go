@@ -1,0 +1,51 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/synodkit/synod/internal/origin"
+	"github.com/synodkit/synod/internal/ownguard"
+	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/store"
+)
+
+// storeGuard keeps a validator from signing with an emptied or older store on disk. The zero value does nothing.
+type storeGuard struct{ guard *process.Guard }
+
+// openStoreGuard refuses a stale store. It writes nothing to it, so that an empty one can still be restored.
+func openStoreGuard(ctx context.Context, cfg *settings) (storeGuard, error) {
+	if !cfg.maySign() || ownguard.IsSet(cfg.Store) {
+		return storeGuard{}, nil
+	}
+	if err := store.CheckRestored(cfg.Store); err != nil { // such a store is older too, but this error names the missing step
+		return storeGuard{}, fmt.Errorf("node: %w", err)
+	}
+	key := cfg.Engine.Key.Public()
+	file, err := process.DefaultGenerationFile(cfg.Store, key.String())
+	if file == "" {
+		return storeGuard{}, err
+	}
+	guard, err := process.OpenGuard(ctx, process.GuardConfig{File: file, Store: cfg.Store, Key: process.ValidatorKey(key), Era: origin.Era})
+	if errors.Is(err, process.ErrStale) {
+		err = fmt.Errorf("%w; put back the store that the node last ran with, or restore it with package node/recovery; "+
+			"delete that file only to begin a new network, if the key has never signed, or to return with VoteFrom", err)
+	}
+	return storeGuard{guard}, err
+}
+
+// start advances the generation until the tasks that s starts later have ended.
+func (g storeGuard) start(ctx context.Context, s *registry.Scope) error {
+	if g.guard == nil {
+		return nil
+	}
+	return g.guard.Start(ctx, s)
+}
+
+// maySign reports whether the node's key is a validator's, or can become one. Any other node may start on any copy.
+func (c *settings) maySign() bool {
+	key := c.Engine.Key
+	return !key.IsZero() && (genesisIndex(c.Genesis, key.Public()) != NoMember || c.stakeChanges())
+}
