@@ -8,11 +8,15 @@ const schema = {
 };
 let posted = 0;
 let reachable = true;
+let failed = Promise.withResolvers();
 
 async function fetch(url) {
   const { pathname } = new URL(url);
   let answer = { next_nonce: posted };
-  if (!reachable) throw new TypeError("fetch failed");
+  if (!reachable) {
+    failed.resolve();
+    throw new TypeError("fetch failed");
+  }
   if (pathname === "/ledger") answer = schema;
   if (pathname === "/tx") answer = { nonce: posted++ };
   if (pathname.startsWith("/tx/")) answer = { stage: "included", final: true, block: { height: 1 }, receipt: {} };
@@ -71,3 +75,25 @@ for (const { status, reason } of await stuck) {
 reachable = true;
 await pay("b");
 assert.equal(posted, size + 4);
+
+// A payment that another tab or thread has sent while this call stood in the queue is not called ineffective.
+await pay("shared");
+const name = `synod/${key.address}/id/shared`;
+const record = items.get(name);
+items.delete(name);
+reachable = false;
+failed = Promise.withResolvers();
+const late = new AbortController();
+const asked = Promise.withResolvers();
+journal.getItem = (item) => {
+  if (item === name) asked.resolve();
+  return items.get(item);
+};
+const ahead = assert.rejects(pay("ahead", late.signal));
+await failed.promise;
+const queued = pay("shared", late.signal);
+await asked.promise;
+items.set(name, record);
+late.abort();
+await assert.rejects(queued, { code: "pending" });
+await ahead;
