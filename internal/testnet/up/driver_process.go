@@ -67,8 +67,10 @@ func (p *process) inject(_ context.Context, s fault.Set) error {
 func (p *process) wait(ctx context.Context) (cluster.Exit, error) {
 	err := p.cmd.Wait()
 	e := cluster.Exit{Killed: killed(p.cmd.ProcessState), How: p.cmd.ProcessState.String()}
-	// A node answers SIGTERM, SIGINT and the like with the status 0. One that fails has a status above 0.
-	e.FromOutside = ctx.Err() == nil && !p.shot.Load() && p.cmd.ProcessState.ExitCode() <= 0
+	// A node answers SIGTERM, SIGINT and the like with the status 0. A signal other than SIGKILL means a crash,
+	// as with GOTRACEBACK=crash. Where there are no signals, a kill cannot be told from a failure.
+	status := p.cmd.ProcessState.ExitCode()
+	e.FromOutside = ctx.Err() == nil && !p.shot.Load() && (status == 0 || status < 0 && e.Killed)
 	if ctx.Err() != nil && !p.shot.Load() && (e.Killed || errors.Is(err, exec.ErrWaitDelay)) {
 		return e, fmt.Errorf("the process did not end within %v", endMax)
 	}
