@@ -83,9 +83,13 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 func (r *run) firstPayment(balances []uint64) (advice, payer string, payee home.Account) {
 	accounts, most := r.home.Accounts, slices.Max(balances)
 	// If this run has made the first state and that funds nobody, the ledger has no tokens and needs none.
-	if most == 0 && (r.existed || r.options.Data.Path != "") {
-		file := home.AccountFile(Absolute(r.home.Dir), "HOLDER")
-		return "these accounts hold no tokens: if the chain needs some, copy a holder's key to " + file + ", and try this", "HOLDER", accounts[0]
+	if fromFile := r.options.Data.Path != ""; most == 0 && (r.existed || fromFile) {
+		advice = "these accounts hold no tokens: if the chain needs some, copy a holder's key to " + home.AccountFile(Absolute(r.home.Dir), "HOLDER")
+		if _, err := os.Stat(filepath.Join(r.home.NodeDir(0), home.StateFile)); err == nil || fromFile {
+			return advice + ", and try this", "HOLDER", accounts[0]
+		}
+		// Nothing shows that there are other holders, so the command must work on a ledger without tokens.
+		return advice + ", and try this with HOLDER as --from", accounts[0].Name, accounts[1%len(accounts)]
 	}
 	i := max(0, slices.IndexFunc(balances, func(balance uint64) bool { return balance > most/2 }))
 	return "try this in another terminal", accounts[i].Name, accounts[(i+1)%len(accounts)]
