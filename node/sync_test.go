@@ -135,7 +135,7 @@ func TestJoinNamesAPeerOfAnOlderVersion(t *testing.T) {
 			return err
 		}})
 		_, err := joinErased(r.ctx, cfg)
-		r.ErrorContains(err, `has versions "[4 5 6]", we have "[7]"`)
+		r.ErrorContains(err, `has versions "[4 5 6]", we have "[7 8]"`)
 	})
 }
 
