@@ -156,7 +156,6 @@ func removing(names ...string) func(*testing.T, string) {
 
 const otherSeed = "0000000000000000000000000000000000000000000000000000000000000000\n"
 
-// TestOpenRefuses: each conflict is one error that names the file, and nothing on disk changes.
 func TestGitIgnoresANewNetwork(t *testing.T) {
 	dir := t.TempDir()
 	_, err := Create(dir, params(1))
@@ -171,6 +170,7 @@ func TestGitIgnoresANewNetwork(t *testing.T) {
 	require.Equal(t, "*.key\n", contents(t, dir)[own])
 }
 
+// TestOpenRefuses: each conflict is one error that names the file, and nothing on disk changes.
 func TestOpenRefuses(t *testing.T) {
 	whole := t.TempDir()
 	_, err := Create(whole, params(2))
