@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/synodkit/synod/consensus/tendermint"
-	"github.com/synodkit/synod/service/internal/wire"
 )
 
 func TestByzantineServiceRefusesAClientThatHasNotChosenWhomToTrust(t *testing.T) {
@@ -25,15 +24,5 @@ func TestByzantineServiceRefusesAClientThatHasNotChosenWhomToTrust(t *testing.T)
 			client, _ := w.dial(WriteAccess, c)
 			w.Equal(i+1, w.add(client, 1))
 		}
-	})
-}
-
-// Such a client takes ErrInvalid for final, so a refusal would stop it at the first upgraded member.
-func TestUnpinnedClientOfV080IsServed(t *testing.T) {
-	simulate(t, 1, tendermint.Protocol(), func(w *world) {
-		m := w.sole()
-		w.access["client"] = WriteAccess
-		w.NoError(m.ask("client", wire.Request{Op: wire.Propose, Known: 2, Body: w.batchOf(increment{Name: "n"}).Encode()}))
-		w.Equal(1, m.read())
 	})
 }

@@ -35,7 +35,7 @@ const (
 )
 
 // features are the additions to the sessions that a subscriber understands. They travel in the
-// salt of tagNear, and unknown bits are ignored. A peer of v0.8.0 uses only those that we announce.
+// salt of tagNear, and unknown bits are ignored. A peer of v0.9.0 uses only those that we announce.
 type features uint64
 
 const (

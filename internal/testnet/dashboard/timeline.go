@@ -59,7 +59,7 @@ func laneOf(ctx context.Context, n nodeState, height uint64) lane {
 	var err error
 	switch l.Timeline, err = ask[api.Timeline](ctx, n.Node, fmt.Sprint("/timeline/", height)); {
 	case hasStatus(err, http.StatusNotFound):
-		l.Note = "its release records no timeline"
+		l.Note = "a public port shows no timeline"
 	case err != nil:
 		l.Note = "no answer"
 	case len(l.Steps) == 0 && height > n.Status.Height:

@@ -8,7 +8,7 @@ import (
 )
 
 // sparseMark precedes an argument in the sparse form. It is the tag of self-described CBOR, which the library
-// skips, and so does a member of v0.8.0.
+// skips.
 const sparseMark = "\xd9\xd9\xf7"
 
 // EncodeCommand returns the sparse form, or the plain one if the type is OneWay. It refuses a value with a
@@ -43,7 +43,7 @@ func (s *Schema) DecodeArgument(raw []byte, pointer any) error {
 }
 
 // EncodeAnswer returns the plain form, unless only the sparse one keeps all pointers of the value. A client may
-// compare the answers of members byte by byte, and those of v0.8.0 send the plain form.
+// compare the answers of members byte by byte, and those of v0.9.0 send the plain form.
 func (s *Schema) EncodeAnswer(pointer any) ([]byte, error) {
 	if s.pointsToNull && !s.oneWay {
 		e := encoder{library: s.library, form: Sparse}
