@@ -128,6 +128,7 @@ func TestAnOldOrTornRecordRefusesNoStore(t *testing.T) {
 	s := newLastSync(t, strings.Repeat("v", 100))
 	earlier := s.before[logEndName]
 	records := []string{"", string(logEnd{}.encode()), strings.Repeat("f", len(earlier)), strings.Repeat("\x00", len(earlier))}
+	records = append(records, "1"+earlier[1:]) // a later log, but for the checksum
 	for at := range len(earlier) {
 		records = append(records, s.recorded[:at], s.recorded[:at]+earlier[at:], earlier[:at]+s.recorded[at:])
 	}
