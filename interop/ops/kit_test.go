@@ -24,7 +24,7 @@ import (
 
 const (
 	binaryVariable = "SYNOD_TESTNET"
-	dashboardLine  = `(?i)dashboard.*(http://[\d.]+:\d+)`
+	dashboardLine  = `(?i)dashboard.*(http://[\d.]+:\d+\S*)\s`
 	timeout        = 2 * time.Minute // ends a test that hangs
 )
 

@@ -109,8 +109,19 @@ func (d *Dashboard) control(r *http.Request) (api.Probe, error) {
 		if _, err = d.node(ctx, *t.Node); err == nil {
 			err = onNode(ctx, *t.Node)
 		}
+		if err != nil && d.hasEffect(ctx, fault, *t.Node) {
+			err = nil
+		}
 	}
 	return api.Probe{OK: true}, refusal(err)
+}
+
+// hasEffect reports whether a node is in the state that a command asks for. The page shows a button for a
+// moment after its command, so the second of two quick presses finds nothing left to do.
+func (d *Dashboard) hasEffect(ctx context.Context, fault string, node int) bool {
+	goal, ok := map[string]string{"kill": Down, "pause": Paused, "resume": Running}[fault]
+	n, err := d.node(ctx, node)
+	return ok && err == nil && n.State == goal
 }
 
 // switchTraffic starts or stops the generated transactions.

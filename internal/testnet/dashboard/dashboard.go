@@ -49,8 +49,12 @@ type Config struct {
 	Nodes   func(ctx context.Context) ([]Node, error) // always in the same order
 	Public  bool                                      // answer other machines too; ignored with Control
 
+	// NodeRoutes are served by their paths beside the page, with and without the secret.
+	NodeRoutes map[string]http.Handler
+
 	// The other fields are zero for a read-only dashboard.
 	Control  Controller
+	Secret   string         // from KeepSecret; the controls and the keys work only below the path /Secret/
 	Traffic  *stm.Var[bool] // whether transactions are generated; may be nil
 	Accounts []Account
 	Payees   []Account                  // further names for addresses: those of the nodes' keys
@@ -79,19 +83,43 @@ func Open(s *registry.Scope, c Config) (*Dashboard, error) {
 
 func newDashboard(c Config) *Dashboard {
 	d := &Dashboard{config: c, collector: newCollector(c.Nodes), shared: loadcache.New[struct{}](loadcache.Config[state]{Capacity: 1, TTL: 250 * time.Millisecond})}
+	switch {
+	case c.Control != nil:
+		d.Handler = localOnly(d.withControls())
+	case c.Public:
+		d.Handler = withPolicy(d.site(description{Network: c.Network}))
+	default:
+		d.Handler = localOnly(d.site(description{Network: c.Network}))
+	}
+	return d
+}
+
+// withControls returns a read-only site, and one with the keys and the controls below the secret.
+func (d *Dashboard) withControls() http.Handler {
+	c := d.config
+	commands := append(d.walletRoutes(), d.sendRoute(),
+		api.JSON("POST /api/control/traffic", "", d.switchTraffic), api.JSON("POST /api/control/{fault}", "", d.control))
+	var refusals []api.Route
+	for _, route := range commands {
+		refusals = append(refusals, withoutSecret(route))
+	}
+	readOnly := description{Network: c.Network, Genesis: c.Genesis, Accounts: c.Accounts, Payees: c.Payees}
+	full := readOnly
+	readOnly.ControlsAt = linkAdvice
+	full.Controls = true
+	for _, a := range c.Actions {
+		full.Actions = append(full.Actions, action{a.Name, a.Fields})
+	}
+	return bySecret(c.Secret, d.site(full, commands...), d.site(readOnly, refusals...))
+}
+
+// site serves the page, the routes that only read, and further routes.
+func (d *Dashboard) site(about description, further ...api.Route) http.Handler {
 	routes := []api.Route{
 		api.JSON("GET /api/state", "", func(r *http.Request) (state, error) { return d.state(r.Context()) }),
-		api.JSON("GET /api/network", "", d.describe),
+		api.JSON("GET /api/network", "", func(*http.Request) (description, error) { return about, nil }),
 		api.JSON("GET /api/find", "", d.find),
 		api.JSON("GET /api/timeline", "", d.timeline),
-	}
-	guard := LocalOnly
-	if c.Control != nil {
-		routes = append(routes, d.sendRoute(),
-			api.JSON("POST /api/control/traffic", "", d.switchTraffic), api.JSON("POST /api/control/{fault}", "", d.control))
-		routes = append(routes, d.walletRoutes()...)
-	} else if c.Public {
-		guard = withPolicy
 	}
 	files, _ := fs.Sub(page, "page") // the name is valid
 	mux := http.NewServeMux()
@@ -99,11 +127,15 @@ func newDashboard(c Config) *Dashboard {
 	module := http.FileServerFS(js.Files())
 	mux.Handle("GET /synod.js", module)
 	mux.Handle("GET /synod/", module)
-	for _, route := range routes {
+	for _, route := range append(routes, further...) {
 		mux.Handle(route.Pattern, route.Handler)
 	}
-	d.Handler = guard(http.MaxBytesHandler(mux, 256<<10))
-	return d
+	outer := http.NewServeMux() // in mux, a path without a method would conflict with "GET /"
+	outer.Handle("/", http.MaxBytesHandler(mux, 256<<10))
+	for path, handler := range d.config.NodeRoutes {
+		outer.Handle(path, handler)
+	}
+	return outer
 }
 
 func (d *Dashboard) state(ctx context.Context) (state, error) {
@@ -129,26 +161,18 @@ func (d *Dashboard) recentNodes(ctx context.Context) ([]nodeState, error) {
 }
 
 type description struct {
-	Network  string     `json:"network"`
-	Genesis  chain.Hash `json:"genesis,omitzero"`
-	Controls bool       `json:"controls"`
-	Accounts []Account  `json:"accounts"`
-	Payees   []Account  `json:"payees"`
-	Actions  []action   `json:"actions"`
+	Network    string     `json:"network"`
+	Genesis    chain.Hash `json:"genesis,omitzero"`
+	Controls   bool       `json:"controls"`
+	ControlsAt string     `json:"controls_at,omitempty"` // where to find them, if only the secret is missing
+	Accounts   []Account  `json:"accounts"`
+	Payees     []Account  `json:"payees"`
+	Actions    []action   `json:"actions"`
 }
 
 type action struct {
 	Name   string       `json:"name"`
 	Fields []spec.Field `json:"fields"`
-}
-
-func (d *Dashboard) describe(*http.Request) (description, error) {
-	out := description{Network: d.config.Network, Controls: d.config.Control != nil, Accounts: d.config.Accounts, Payees: d.config.Payees}
-	out.Genesis = d.config.Genesis
-	for _, a := range d.config.Actions {
-		out.Actions = append(out.Actions, action{a.Name, a.Fields})
-	}
-	return out, nil
 }
 
 // stateCache is a loadcache.Cache that importers need not compile.

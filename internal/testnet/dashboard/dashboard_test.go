@@ -57,8 +57,8 @@ func TestControlRefusesForeignAndMalformedRequests(t *testing.T) {
 		"oversize":        {own, strings.Repeat(" ", 1<<20) + valid, 400},
 	} {
 		k := new(killer)
-		d := newDashboard(Config{Control: k, Public: true, Nodes: func(context.Context) ([]Node, error) { return make([]Node, 2), nil }})
-		r, w := httptest.NewRequest(http.MethodPost, "http://127.0.0.1:7800/api/control/kill", strings.NewReader(c.body)), httptest.NewRecorder()
+		d := newDashboard(Config{Control: k, Secret: testSecret, Public: true, Nodes: func(context.Context) ([]Node, error) { return make([]Node, 2), nil }})
+		r, w := httptest.NewRequest(http.MethodPost, "http://127.0.0.1:7800/"+testSecret+"/api/control/kill", strings.NewReader(c.body)), httptest.NewRecorder()
 		r.RemoteAddr = "127.0.0.1:9"
 		c.change(r)
 		d.ServeHTTP(w, r)

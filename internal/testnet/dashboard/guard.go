@@ -21,8 +21,8 @@ func withPolicy(next http.Handler) http.Handler {
 	})
 }
 
-// LocalOnly refuses requests that another machine or another web site has caused.
-func LocalOnly(next http.Handler) http.Handler {
+// localOnly refuses requests that another machine or another web site has caused.
+func localOnly(next http.Handler) http.Handler {
 	origins := http.NewCrossOriginProtection()
 	return withPolicy(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var reason string

@@ -40,7 +40,7 @@ func (d *Dashboard) forward(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r = r.Clone(r.Context())
-	r.Header.Del("Origin") // LocalOnly has checked it, and to the node it is foreign
+	r.Header.Del("Origin") // localOnly has checked it, and to the node it is foreign
 	proxy := api.Proxy(func(context.Context) string { return strings.TrimPrefix(n.URL, "http://") })
 	http.StripPrefix("/api/node/"+r.PathValue("node"), proxy).ServeHTTP(w, r)
 }

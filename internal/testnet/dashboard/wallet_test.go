@@ -20,15 +20,16 @@ func TestWalletServesOnlyItsOwnPageAndNetwork(t *testing.T) {
 	defer node.Close()
 	seed := [32]byte{1}
 	config := Config{
-		Control: new(killer), Public: true, Genesis: chain.Hash{7},
+		Control: new(killer), Secret: testSecret, Public: true, Genesis: chain.Hash{7},
 		Accounts: []Account{{Name: "alice"}, {Name: "locked"}},
 		Keys:     map[string]sign.PrivateKey{"alice": sign.KeyFromSeed(seed)},
 		Nodes: func(context.Context) ([]Node, error) {
 			return []Node{{URL: node.URL, State: Running}, {Name: "node1", State: Down}}, nil
 		},
 	}
+	prefix := "/" + testSecret
 	call := func(method, path, body string, changes ...func(*http.Request)) *httptest.ResponseRecorder {
-		r := httptest.NewRequest(method, "http://127.0.0.1:7800"+path, strings.NewReader(body))
+		r := httptest.NewRequest(method, "http://127.0.0.1:7800"+prefix+path, strings.NewReader(body))
 		r.RemoteAddr = "127.0.0.1:9"
 		for _, change := range changes {
 			change(r)
@@ -69,6 +70,7 @@ func TestWalletServesOnlyItsOwnPageAndNetwork(t *testing.T) {
 	}
 
 	config.Control = nil
+	prefix = ""
 	require.Equal(t, 405, call("POST", "/api/sign", order("alice", valid)).Code)
 	require.Equal(t, 405, call("POST", "/api/node/0/tx", "{}").Code)
 	require.Contains(t, call("GET", "/synod.js", "").Body.String(), "./synod/client.js")

@@ -9,6 +9,7 @@
 //	D/genesis.cbor                    network, start, slot length, leaders' keys, allocations
 //	D/accounts/<name>.key             mode 0600
 //	D/load.key                        mode 0600: the accounts of a load generator follow from it
+//	D/dashboard.secret                mode 0600: up writes it, and prints it in the dashboard's link
 //	D/node<i>/config.json             see [NodeConfig]
 //	D/node<i>/genesis.cbor            the same genesis
 //	D/node<i>/leader.key, host.key    mode 0600: signs blocks, identifies the libp2p host

@@ -21,8 +21,9 @@ const (
 	loadFile    = "load.key"   // the accounts of a load generator follow from it
 	StoreFolder = "db"
 
-	HistorySuffix = ".sent"           // of the file beside an account's key that lists its last transactions
-	JournalFolder = "payment-journal" // holds the payments that have names
+	HistorySuffix = ".sent"            // of the file beside an account's key that lists its last transactions
+	JournalFolder = "payment-journal"  // holds the payments that have names
+	SecretFile    = "dashboard.secret" // the last part of the link to the dashboard's controls
 
 	GenerationFile = "generation" // of the store, for a recovery.Guard; 0 until the node first runs
 )

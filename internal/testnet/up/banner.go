@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/internal/testnet/cluster"
+	"github.com/synodkit/synod/internal/testnet/dashboard"
 	layout "github.com/synodkit/synod/internal/testnet/display"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -26,7 +27,8 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 	if r.options.DataDir != "" || r.options.Processes {
 		where = "in " + r.home.Dir
 	}
-	page, err := n.serveDashboard(s)
+	secret, notKept := dashboard.KeepSecret(r.home.Dir)
+	page, err := n.serveDashboard(s, secret)
 	if err != nil {
 		return err
 	}
@@ -55,6 +57,9 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 		fmt.Fprintf(out, "%s %s/status %s\n", v.Name, v.URL, place)
 	}
 	fmt.Fprintf(out, "\ndashboard %s\n", page)
+	if notKept != nil {
+		fmt.Fprintf(out, "the next run will have another link, since its secret cannot be stored: %v\n", notKept)
+	}
 	first, err := stm.Query(ctx, func(tx *stm.Tx) cluster.Handle { return n.cluster.Handle(tx, 0) })
 	if first == nil || r.home.Dir == "" || len(r.home.Accounts) == 0 || len(r.app.Actions) == 0 {
 		return err
