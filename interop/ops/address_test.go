@@ -14,7 +14,7 @@ func TestBrowserChecksumAddresses(t *testing.T) {
 		return
 	}
 	const ( // the example of docs/formats.md
-		hex         = "cecc1507dc1ddd7295951c290888f095adb9044d1b73d696e6df065d683bd4fc"
+		hex         = unusedAddress
 		checksummed = "synod1emxp2p7urhwh99v4rs5s3z8sjkkmjpzdrdead9hxmur966pm6n7q98lsax"
 	)
 	mistyped := strings.Replace(checksummed, "q", "p", 1)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/go-rod/rod"
 	"github.com/go-rod/rod/lib/input"
@@ -17,7 +18,8 @@ import (
 
 type tab struct {
 	*rod.Page
-	t *testing.T
+	t        *testing.T
+	watchdog *time.Timer // ends a test that hangs; each text that the page shows starts it anew
 }
 
 // open shows a dashboard in headless Chromium. The test fails on a script error, and on anything
@@ -26,18 +28,22 @@ func open(t *testing.T, url string) tab {
 	flags := []string{
 		"--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--no-proxy-server", "--disable-background-networking",
 		"--disable-component-update", "--disable-sync", "--user-data-dir=profile", "--remote-debugging-port=0",
+		"--disable-renderer-backgrounding", // its lower priority would starve the page on a busy machine
 	}
 	if os.Geteuid() == 0 {
 		flags = append(flags, "--no-sandbox")
 	}
 	control := start(t, "chromium", flags...).printed(t, `(ws://\S+)\s`)
 	browser := rod.New().ControlURL(control).WithPanic(func(err any) { t.Fatal(err) }).MustConnect()
-	page := browser.MustPage().Timeout(2*timeout).MustSetViewport(1366, 768, 1, false)
+	page, cancel := browser.MustPage().WithCancel()
+	watchdog := time.AfterFunc(2*timeout, cancel)
+	t.Cleanup(func() { watchdog.Stop() })
+	page.MustSetViewport(1366, 768, 1, false)
 	page.MustEvalOnNewDocument(`window.problems = [];
 		for (const kind of ["error", "unhandledrejection", "securitypolicyviolation"])
 			addEventListener(kind, (e) => problems.push(kind + ": " + (e.message ?? e.reason?.stack ?? e.blockedURI)));`)
 	t.Cleanup(func() { assert.Empty(t, page.MustEval(`() => problems.join()`).Str()) })
-	return tab{page.MustNavigate(url), t}
+	return tab{page.MustNavigate(url), t, watchdog}
 }
 
 // shows waits until the text of the selected elements matches a pattern.
@@ -48,6 +54,7 @@ func (p tab) shows(selector, pattern string) {
 		require.NoError(c, err)
 		require.Regexp(c, pattern, text.Value.Str(), selector)
 	})
+	p.watchdog.Reset(2 * timeout)
 }
 
 // The tests use only the keyboard, so that all they reach can be reached without a mouse.

@@ -51,7 +51,7 @@ func TestBrowserLongFork(t *testing.T) {
 	p.click("#heal")
 	p.shows("#verdict.good", "One chain")
 	p.shows("#heights .fault", "healed")
-	require.Equal(t, "a final 0,b selected 0,x abandoned 1", p.MustEval(`async () => (await import("/overview/arrange.js")).arrange({
+	require.Equal(t, "a final 0,b selected 0,x abandoned 1", p.MustEval(`async () => (await import("./overview/arrange.js")).arrange({
 		nodes: [{ chain: 0, status: { height: 2, final: 1, tip: "b" } }], chains: [{}],
 		blocks: [{ height: 1, hash: "a" }, { height: 2, hash: "x", prev: "a" }, { height: 2, hash: "b", prev: "a" }],
 	}).map((b) => [b.hash, b.kind, b.lane].join(" ")).join()`).Str(), "abandoned blocks scroll by too fast to be awaited")
@@ -156,7 +156,7 @@ func TestBrowserRetiredValidatorStaysListed(t *testing.T) {
 	p.screenshot("records")
 	p.follow("Ledger")
 	p.follow("staking.delegations")
-	p.shows("#page th", `^Delegator\|Validator\|Bonded\|`)
+	p.shows("#page th", `^Delegator\|Validator\|Bonded tokens\|`)
 	p.screenshot("delegations")
 }
 
@@ -176,7 +176,7 @@ func TestBrowserAttach(t *testing.T) {
 	p.shows("#verdict", "One chain")
 	p.shows("#nodes td[data-label=Node]", `^node0\|node1\|node2$`)
 	p.shows("#latest .mark", "fired §3.6.2 commit")
-	require.Equal(t, "Find", p.MustEval(`() => [...document.querySelectorAll("button")].filter((b) => b.checkVisibility()).map((b) => b.textContent).join()`).Str())
+	require.Equal(t, "Find", p.visibleButtons())
 	require.Equal(t, 405, p.MustEval(`async () => (await fetch("api/control/heal", {method: "POST", body: "{}"})).status`).Int())
 
 	require.NoError(t, last.Process.Kill())

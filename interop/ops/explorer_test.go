@@ -66,7 +66,7 @@ func TestBrowserExplorer(t *testing.T) {
 
 	requireSlowLookUpIsDropped(p)
 	const largest = `["18446744073709551615",7,"\"99999999999999999999"]`
-	require.Equal(t, largest, p.MustEval(`async (text) => JSON.stringify((await import("/lib/api.js")).parseExact(text))`,
+	require.Equal(t, largest, p.MustEval(`async (text) => JSON.stringify((await import("./lib/api.js")).parseExact(text))`,
 		`[18446744073709551615, 7, "\"99999999999999999999"]`).Str())
 }
 
@@ -78,7 +78,7 @@ func TestBrowserEntriesAsRows(t *testing.T) {
 	p := open(t, attach(t, "7700"))
 	rows := func(ledger, entries string) string {
 		return p.MustEval(`async (ledger, entries) => {
-			const { entryTable } = await import("/explorer/entries.js");
+			const { entryTable } = await import("./explorer/entries.js");
 			const table = entryTable("t", JSON.parse(entries), { ledger: JSON.parse(ledger), network: {} });
 			return [...table.querySelectorAll("tr")].map((row) => [...row.children].map((cell) => cell.textContent).join("|")).join("\n");
 		}`, ledger, entries).Str()

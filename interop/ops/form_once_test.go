@@ -3,6 +3,7 @@
 package ops
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -42,7 +43,7 @@ func TestBrowserFormPaysOnce(t *testing.T) {
 	}
 	for _, name := range []string{"synod", "testnet"} {
 		t.Run(name, func(t *testing.T) {
-			url := start(t, program(name), "up", "--consensus", "tendermint", "--nodes", "2", "--slot", "500ms").printed(t, dashboardLine)
+			url := start(t, program(name), "up", "--consensus", "tendermint", "--nodes", "2", "--slot", "500ms", "--data-dir", "net").printed(t, dashboardLine)
 			p := open(t, url)
 			p.shows("#verdict", "One chain")
 			const done = `(succeeded|included) in block`
@@ -59,20 +60,20 @@ func TestBrowserFormPaysOnce(t *testing.T) {
 			hasSent(1)
 			p.click("#question button")
 			eventually(t, func(c *assert.CollectT) { require.Equal(c, 2, sentByAlice(c, url)) })
-			p.shows("#sent .payment", `^[^|]*`+done+`[^|]*$`)
+			p.shows("#sent .payment", `^([^|]*`+done+`[^|]*\|?){2}$`)
 
 			t.Log("during a stall, a second click and a correction")
 			p.press("Pause node1")
 			p.shows("#verdict", "Stalled")
 			p.send("9000")
-			p.shows("#sent .badge", "^pending$")
+			p.shows("#sent .badge", `^pending\|`)
 			p.click("#send button")
 			p.shows("#question", "You have sent this already")
 			p.send("900")
 			p.shows("#question", "an earlier transaction of alice was pending")
 			hasSent(3)
 			p.click("#question button")
-			p.shows("#sent .payment", `amount 900[0-9a-f]{8} pending\|.*amount 9000[0-9a-f]{8} pending$`)
+			p.shows("#sent .payment", `amount 900[0-9a-f]{8} pending\|.*amount 9000[0-9a-f]{8} pending\|`)
 			p.screenshot("pending-" + name)
 
 			t.Log("a reload before the answer to a third payment")
@@ -84,15 +85,36 @@ func TestBrowserFormPaysOnce(t *testing.T) {
 			p.click("#question button")
 			p.MustWait(`() => window.posted`)
 			p.MustReload()
-			p.shows("#sent .badge", `^pending\|pending\|pending$`)
+			p.shows("#sent .badge", `^pending\|pending\|pending\|`)
 			p.press("Resume node1")
-			p.shows("#sent .payment", `^([^|]*`+done+`[^|]*\|?){3}$`)
+			p.shows("#sent .payment", `^([^|]*`+done+`[^|]*\|?){5}$`)
 			hasSent(5)
-			p.MustReload()
-			p.shows("#verdict", "One chain")
-			p.send("8")
-			p.shows("#sent .payment", `^[^|]*`+done+`[^|]*$`)
-			hasSent(6)
+
+			t.Log("the receipts and the question outlast a reload and a network cut")
+			for _, interrupt := range []func(){p.reload, func() { p.cutNetwork(func() {}) }} {
+				interrupt()
+				p.shows("#verdict", "One chain")
+				p.shows("#sent .payment", `^([^|]*`+done+`[^|]*\|?){5}$`)
+				p.send("08")
+				p.shows("#question", "You have sent this already")
+			}
+			hasSent(5)
+
+			t.Log("a fee or a node is chosen while a payment is pending, and Send is pressed after its block")
+			for i, edit := range []func(){
+				func() { p.fill("[data-field=fee]", "50") },
+				func() { p.MustElement("#through").MustSelect("node1") },
+			} {
+				p.sendUpTo(step{request: 1}, 7000+i)
+				edit()
+				p.settle(false)
+				p.shows("#sent .payment", fmt.Sprintf(`^[^|]*amount %d[^|]*%s`, 7000+i, done))
+				p.click("#send button")
+				p.shows("#question", "You have sent this already")
+				p.reload()
+			}
+			hasSent(7)
+			p.shows("#sent .payment", `^([^|]*`+done+`[^|]*\|?){6}$`) // the oldest has gone
 
 			t.Log("a node is killed")
 			p.press("Kill node1")
@@ -100,7 +122,23 @@ func TestBrowserFormPaysOnce(t *testing.T) {
 			p.MustElement("#through").MustSelect("node1")
 			p.send("6")
 			p.shows("#sent .bad", "^ node1 is down$")
-			hasSent(6)
+			hasSent(7)
+
+			t.Log("the node of a pending payment is killed")
+			p.MustElement("#through").MustSelect("node0")
+			p.send("6")
+			p.shows("#sent .badge", `^pending\|`)
+			p.press("Kill node0")
+			p.shows("#sent .payment p", `^node0 is down, and the transaction may still run. Restart node0\.$`)
+			p.press("Restart node1")
+			p.shows("#sent .payment p", "or send the same values through another node")
+			p.screenshot("killed-" + name)
+			p.MustElement("#through").MustSelect("node1")
+			p.click("#send button")
+			p.shows("#sent > p", `^The pending transaction goes on through node1\. It runs only once\.$`)
+			p.press("Restart node0")
+			p.shows("#sent .payment", `^[^|]*amount 6[^|]*`+done)
+			eventually(t, func(c *assert.CollectT) { require.Equal(c, 8, sentByAlice(c, url)) })
 		})
 	}
 }
@@ -124,6 +162,7 @@ func TestBrowserFormRefusesWhatWouldFail(t *testing.T) {
 		p.shows("#sent .bad", wrong[2])
 	}
 	p.MustElement("#action").MustSelect("bond")
+	p.fill("[data-field=to]", "bob")
 	p.click("#send button")
 	p.shows("#sent .bad", "nothing was sent.*bob")
 	p.screenshot("refused")

@@ -40,14 +40,14 @@ func TestBrowserFormFromSchema(t *testing.T) {
 
 	// Raft and Zab fire these rules on healthy blocks.
 	require.NotRegexp(t, "data loss|Timeout", p.MustEval(`async () => {
-		const { describe } = await import("/timeline/steps.js");
+		const { describe } = await import("./timeline/steps.js");
 		const steps = [{ kind: "rule", name: "data loss: servers with a log" }, { kind: "timeout", name: "Timeout of learners" }];
 		return steps.map((step) => describe(step, {})).join();
 	}`).Str())
 
 	// The server reads a type's own text form, in which "5" need not be encoded as 5.
 	require.Equal(t, "true 1.50", p.MustEval(`async () => {
-		const { inputsOf } = await import("/overview/wallet.js");
+		const { inputsOf } = await import("./overview/wallet.js");
 		const types = { coins: { kind: "uint", bits: 64 }, tip: { kind: "struct", fields: [{ name: "Sum", type: "coins", own_text: true }] } };
 		const network = { actions: [{ name: "tip", fields: [{ name: "sum", example: "1.50" }] }] };
 		const { flags, inputs } = inputsOf({ network, ledger: { types, actions: [{ name: "tip", type: "tip" }] } }, "tip", []);
@@ -56,7 +56,7 @@ func TestBrowserFormFromSchema(t *testing.T) {
 
 	// It also reads durations, which have units.
 	require.Equal(t, "true 30s,true 30s", p.MustEval(`async () => {
-		const { inputsOf } = await import("/overview/wallet.js");
+		const { inputsOf } = await import("./overview/wallet.js");
 		const network = { actions: [{ name: "rent", fields: [{ name: "for", example: "30s" }] }] };
 		return ["time.Duration", "*time.Duration"].map((type) => {
 			const types = {
@@ -70,8 +70,8 @@ func TestBrowserFormFromSchema(t *testing.T) {
 
 	// On such a form, a repeat with another fee is the same payment, and an equal order with another ID is not.
 	require.Equal(t, "1 2", p.MustEval(`async () => {
-		const { send } = await import("/overview/send.js");
-		const { accounts: [, , from] } = await (await fetch("/api/network")).json();
+		const { send } = await import("./overview/send.js");
+		const { accounts: [, , from] } = await (await fetch("api/network")).json();
 		const next = async () => (await (await fetch("/account/" + from.address)).json()).next_nonce;
 		const pay = (id, fee) => send({ id, flags: true, through: 0, node: "node0", from, action: "send", args: { to: "node1", amount: "3", fee } },
 			{ first: false, signal: new AbortController().signal, onStatus() {} });
@@ -84,8 +84,8 @@ func TestBrowserFormFromSchema(t *testing.T) {
 
 	// The vectors have a field of every kind.
 	require.Empty(t, p.MustEval(`async (text) => {
-		const { schemaInput } = await import("/overview/fields.js");
-		const { encodeValue } = await import("/synod.js");
+		const { schemaInput } = await import("./overview/fields.js");
+		const { encodeValue } = await import("./synod.js");
 		const { ledger: { types, actions }, valid, address } = JSON.parse(text);
 		return valid.filter(({ action, args, args_hex }) => {
 			const { type } = actions.find(({ name }) => name === action);

@@ -1,6 +1,6 @@
 /** @import { State, World } from "./lib/types.js" */
 import { messageOf, post } from "./lib/api.js";
-import { byId, patch } from "./lib/dom.js";
+import { byId, isRepeatedClick, patch } from "./lib/dom.js";
 import { some } from "./lib/format.js";
 
 /** @param {string} command @param {object} body */
@@ -22,10 +22,13 @@ function planPartition({ nodes, minority }) {
 export function drawControls({ state, network }) {
   byId("controls").hidden = !network.controls;
   byId("read-only").hidden = network.controls;
+  patch(byId("controls-at"), network.controls_at && `To send transactions and inject faults, open ${network.controls_at}.`);
   if (!network.controls) return;
 
   byId("traffic").hidden = state.traffic === undefined;
-  byId("traffic").onclick = () => control("traffic", { on: !state.traffic });
+  byId("traffic").onclick = (event) => {
+    if (!isRepeatedClick(event)) control("traffic", { on: !state.traffic });
+  };
   patch(byId("traffic"), state.traffic ? "Stop traffic" : "Start traffic");
 
   for (const id of ["partition", "partition-plan", "heal"]) byId(id).hidden = state.nodes.length < 2;
@@ -34,7 +37,8 @@ export function drawControls({ state, network }) {
   patch(byId("partition-plan"), byId("partition").title);
   byId("heal").onclick = () => control("heal", {});
 
-  byId("nodes").onclick = ({ target }) => {
-    if (target instanceof HTMLButtonElement) control(target.value, { node: Number(target.dataset.node) });
+  byId("nodes").onclick = (event) => {
+    const { target } = event; // Kill may have become Restart between the two halves of a double click.
+    if (target instanceof HTMLButtonElement && !isRepeatedClick(event)) control(target.value, { node: Number(target.dataset.node) });
   };
 }

@@ -43,7 +43,7 @@ function draw(loaded) {
   drawHeader(loaded);
   drawControls(loaded);
   drawWallet(loaded);
-  drawNotices(loaded.state);
+  drawNotices(loaded);
   drawOverview(loaded);
 }
 

@@ -1,7 +1,7 @@
-/** @import { NodeState, State } from "./lib/types.js" */
+/** @import { NodeState, World } from "./lib/types.js" */
 import { byId, html, patch } from "./lib/dom.js";
 import { some } from "./lib/format.js";
-import { healthOf } from "./lib/state.js";
+import { healthOf, partitioned } from "./lib/state.js";
 import { code, link } from "./lib/widgets.js";
 import { ruleLabel } from "./timeline/steps.js";
 
@@ -19,8 +19,8 @@ function kindOf(node) {
   return own[1] === "good" && warning ? [warning.kind.replaceAll("_", " "), "warn"] : own;
 }
 
-/** Explains one kind of trouble in the words of the first node that has it. @param {NodeState[]} nodes */
-function notice(nodes) {
+/** Explains one kind of trouble in the words of the first node that has it. @param {NodeState[]} nodes @param {World} world */
+function notice(nodes, world) {
   const [first] = nodes, [kind, tone] = kindOf(first), waits = (kind === "no quorum" && first.waits) || [];
   const likeliest = waits.slice(0, 2).flatMap((w, i) => [i > 0 && ", or for ", code(w.condition), " in rule ", code(ruleLabel(w.rule))]);
   const alike = nodes.filter((n) => troubleOf(n) === troubleOf(first)), others = nodes.filter((n) => !alike.includes(n));
@@ -28,7 +28,15 @@ function notice(nodes) {
     html("strong", {}, `${some(alike.map((n) => n.name))}: `),
     html("span", {}, `${troubleOf(first)}.`, others.length > 0 && ` Also ${kind}: ${some(others.map((n) => n.name))}.`),
     waits.length > 0 && html("p", {}, `${first.name} waits for `, ...likeliest, ". ",
-      link("block", first.status.height + 1, "See the timeline")));
+      link("block", first.status.height + 1, "See the timeline")),
+    kind !== "upgrade needed" && partitionNote(world));
+}
+
+/** Names the cause that no node can know, whose remedies would lead astray. @param {World} world */
+function partitionNote({ state, network }) {
+  if (!partitioned(state)) return undefined;
+  const sides = [...Map.groupBy(state.nodes, (n) => n.group).values()].map((side) => some(side.map((n) => n.name)));
+  return html("p", {}, `A partition separates ${sides.join(" from ")}. Press Heal${network.controls ? "" : " on the page with the controls"} to end it.`);
 }
 
 /** Gives a missing upgrade a notice of its own, so that no other trouble hides its deadline. @param {NodeState} node @returns {NodeState[]} */
@@ -46,9 +54,10 @@ function stoppedNotices(nodes) {
     html("strong", {}, some(stopped.map((n) => n.name))), html("span", {}, ` ${stopped.length > 1 ? "are" : "is"} ${state}. `)));
 }
 
-/** Draws the causes and remedies that the nodes' health model reports. @param {State} state */
-export function drawNotices({ nodes }) {
+/** Draws the causes and remedies that the nodes' health model reports. @param {World} world */
+export function drawNotices(world) {
+  const { nodes } = world.state;
   const ready = (/** @type {NodeState} */ n) => Number(healthOf(n)[1] === "good");
   const kinds = Map.groupBy(nodes.flatMap(splitUpgrade).filter(troubleOf).sort((a, b) => ready(a) - ready(b)), (n) => kindOf(n).join());
-  patch(byId("notices"), ...stoppedNotices(nodes), ...[...kinds.values()].map(notice));
+  patch(byId("notices"), ...stoppedNotices(nodes), ...[...kinds.values()].map((alike) => notice(alike, world)));
 }

@@ -18,6 +18,7 @@ const isObject = (value) => typeof value === "object" && value !== null && !Arra
 
 /** Shows any JSON value as nested lists. @param {unknown} value @param {World} world @returns {Content} */
 export function structured(value, world, depth = 0) {
+  if (typeof value === "bigint") return figure(grouped(String(value)));
   if (typeof value === "string" && value !== "") return nameOf(value, world.network) ? accountLink(value, world) : value;
   if (typeof value !== "object" || value === null || Object.keys(value).length === 0 || depth > depthMax) return JSON.stringify(value);
   if (Array.isArray(value)) return html("ol", {}, ...value.map((item) => html("li", {}, structured(item, world, depth + 1))));

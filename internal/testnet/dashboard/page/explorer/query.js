@@ -3,6 +3,7 @@
 import { find, parseExact } from "../lib/api.js";
 import { card, facts, heading, link, note, pager } from "../lib/widgets.js";
 import { entryTable, structured } from "./entries.js";
+import { explained } from "./staking.js";
 
 /** A ledger may answer with JSON or with any other text. @param {string} text */
 function decode(text) {
@@ -20,10 +21,13 @@ export async function queryPage(visit) {
   const source = note(`Read on ${node} at `, answer.height > 0 ? link("block", answer.height, `block ${answer.height}`) : "the genesis", ".");
   if (!inTable || separator === "/" || !Array.isArray(value.entries)) {
     const back = inTable && id !== name && link("query", name, `Table ${name}`);
-    return { content: [card(heading(id, back), facts({ Value: structured(value, visit) }), source)], live: true };
+    const key = id.slice(name.length + 1);
+    const [entry] = id.startsWith(`${name}/`) ? await explained(name, [{ key, value }], visit) : [{ value }];
+    return { content: [card(heading(id, back), facts({ Value: structured(entry.value, visit) }), source)], live: true };
   }
   /** @type {{entries: Entry[], next?: string}} */
   const { entries, next } = value;
   const links = pager(id !== name && link("query", name, "← First"), next && link("query", next, "More →"));
-  return { content: [card(heading(`Table ${name}`, links), entries.length > 0 ? entryTable(name, entries, visit) : note("There are no entries."), source)], live: true };
+  const rows = await explained(name, entries, visit);
+  return { content: [card(heading(`Table ${name}`, links), rows.length > 0 ? entryTable(name, rows, visit) : note("There are no entries."), source)], live: true };
 }

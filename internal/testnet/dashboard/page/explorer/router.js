@@ -64,7 +64,9 @@ export function startRouter(world, drawOverview) {
   addEventListener("keydown", (event) => {
     if (event.key !== "/" || event.target instanceof HTMLInputElement) return;
     event.preventDefault();
-    byId("query").focus();
+    const query = /** @type {HTMLInputElement} */ (byId("query"));
+    query.focus();
+    query.select(); // typing replaces the last search
   });
   byId("find").onsubmit = (event) => {
     event.preventDefault();

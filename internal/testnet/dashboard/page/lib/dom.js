@@ -9,6 +9,9 @@ export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(
 /** @param {string} id */
 export const fieldById = (id) => /** @type {HTMLInputElement | HTMLSelectElement} */ (byId(id));
 
+/** Reports whether a click is the second of a double click, whose first may have changed what is under the pointer. @param {MouseEvent} click */
+export const isRepeatedClick = (click) => click.detail > 1;
+
 /** @param {Content[]} content */
 const toNodes = (content) => content.filter((c) => c || c === 0).map((c) => (c instanceof Node ? c : new Text(String(c))));
 

@@ -10,6 +10,12 @@ export const rounded = (value) => Number(value.toPrecision(2));
 /** @param {number} micros */
 export const duration = (micros) => (micros < 1e6 ? `${rounded(micros / 1e3)} ms` : `${rounded(micros / 1e6)} s`);
 
+/** Returns a long duration in the largest unit of which it has two. @param {number} seconds */
+export function span(seconds) {
+  const [unit, length] = Object.entries({ day: 86400, hour: 3600, minute: 60 }).find(([, length]) => seconds >= 2 * length) ?? ["second", 1];
+  return Math.round(seconds / length).toLocaleString("en", { style: "unit", unit, unitDisplay: "long" });
+}
+
 /** @param {number} micros since the start of a timeline */
 export const instant = (micros) => `${(micros / 1000).toFixed(1)} ms`;
 

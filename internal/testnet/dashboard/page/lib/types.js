@@ -3,12 +3,12 @@
 /**
  * @typedef {{name: string, help: string, kind: string, default?: string, example?: string, optional?: boolean}} Field
  * @typedef {{name: string, address: string}} NamedAccount
- * @typedef {{network: string, genesis?: string, controls: boolean, accounts: ?NamedAccount[], payees: ?NamedAccount[], actions: ?{name: string, fields: ?Field[]}[]}} Network
+ * @typedef {{network: string, genesis?: string, controls: boolean, controls_at?: string, accounts: ?NamedAccount[], payees: ?NamedAccount[], actions: ?{name: string, fields: ?Field[]}[]}} Network
  * @typedef {{name: string, tables: string[], addresses: Record<string, string[]>} & Partial<import("../synod.js").Schema>} Ledger
  */
 
 /**
- * @typedef {object} Order What the form asks for. The page stores it while it is pending.
+ * @typedef {object} Order What the form asks for.
  * @property {string} id
  * @property {number} through
  * @property {string} node
@@ -17,8 +17,9 @@
  * @property {import("../synod.js").Args} args
  * @property {string} [fee]
  * @property {boolean} flags The arguments are the text of flags, which the server reads.
- * @property {boolean} hasFee A flag named fee is the transaction's fee, as on every kvledger chain.
- * @property {string} summary
+ * @property {boolean} canChangeFee A pending transaction can take another fee, as on every kvledger chain.
+ * @property {string} content Orders of one sender share it if they differ at most in their node and fee.
+ * @property {string} summary It lacks the fee.
  */
 
 /**

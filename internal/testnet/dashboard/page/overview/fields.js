@@ -43,7 +43,7 @@ export function checkedDigits(text, label, signed = false) {
 }
 
 /**
- * Returns the address that a text gives or names. Only one that was typed in hexadecimal stays so, for checkRecipients.
+ * Returns the address that a text gives or names. Only one that was typed in hexadecimal stays so, for findMistypedRecipient.
  * @param {string} text @param {string} label @param {NamedAccount[]} accounts
  */
 function checkedAddress(text, label, accounts) {
@@ -103,5 +103,6 @@ export function schemaInput(types, field, accounts) {
     encodeValue(types, field.type, value, label); // Storing the order could turn a wrong value into a valid one.
     return value;
   };
-  return { name: field.name, read, input, element: html("label", {}, html("span", {}, `${label} `, html("small", {}, hint(types, field.type))), input) };
+  const element = html("label", {}, html("span", {}, `${label} `, html("small", {}, hint(types, field.type))), input);
+  return { name: field.name, label, kind, read, input, element };
 }

@@ -8,6 +8,7 @@ import { samples } from "./samples.js";
 /** @typedef {{id: string, title: string, now: string, low: number, high: number, series: {tone: string, values: number[]}[]}} Plot */
 
 const top = 6, bottom = 84, gap = 24;
+const labelRows = 5, labelHeight = 16, letterWidth = 7;
 
 /** @param {State} state @returns {Plot} */
 function heightPlot({ nodes }) {
@@ -24,12 +25,21 @@ function trafficPlot(id, title, unit, tone) {
   return { id, title, now: Number.isFinite(last) ? `${rounded(last)} ${unit}` : "no transactions", low: 0, high, series: [{ tone, values }] };
 }
 
-/** @param {number[]} xs of the samples @param {number} width */
+/**
+ * Puts each fault's label into the first row where it covers no other, the newest first. A fault for which
+ * no row has room keeps its line, and shows its text under the pointer.
+ * @param {number[]} xs of the samples @param {number} width
+ */
 function faultMarks(xs, width) {
-  return samples.flatMap((s, i) => s.faults.map((fault) => ({ ...fault, x: xs[i] }))).map(({ text, tone, x }, n) =>
-    svg("g", { class: `fault ${tone}` },
+  const takenFrom = Array(labelRows).fill(Infinity); // the left edge of each row's labels
+  return samples.flatMap((s, i) => s.faults.map((fault) => ({ ...fault, x: xs[i] }))).reverse().map(({ text, tone, x }) => {
+    const length = letterWidth * text.length, start = Math.min(x + 4, width - length);
+    const row = takenFrom.findIndex((edge) => start + length <= edge);
+    if (row >= 0) takenFrom[row] = start;
+    return svg("g", { class: `fault ${tone}` },
       svg("path", { d: `M${x} ${top}V${bottom}` }),
-      svg("text", { class: "start", x: Math.min(x + 4, width - 6.5 * text.length), y: top + 9 + 13 * (n % 5) }, text)));
+      row >= 0 ? svg("text", { class: "start", x: start, y: top + 9 + labelHeight * row }, text) : svg("title", {}, text));
+  }).reverse();
 }
 
 /** @param {Plot} plot @param {number} width */

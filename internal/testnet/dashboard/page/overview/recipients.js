@@ -22,24 +22,25 @@ function* withoutChecksum(types, name, value) {
 }
 
 /**
- * Throws if an argument is an address without its checksum that has no balance, has sent nothing and is no validator.
+ * Returns the reason for a refusal if an argument is an address without its checksum that has no balance, has sent nothing and is no validator.
  * A chain whose commands lack the form with a checksum is exempt, since its users have no other to give.
- * @param {Order} order @param {AbortSignal} signal
+ * @param {Order} order @param {AbortSignal} signal @returns {Promise<string | undefined>}
  */
-export async function checkRecipients({ through, from, action, args }, signal) {
+export async function findMistypedRecipient({ through, from, action, args }, signal) {
   /** @param {string} path */
   const ask = (path) => get(`node/${through}/${path}`, {}, signal);
   /** @type {Schema} */
   const schema = await ask("ledger");
   const type = schema.actions.find(({ name }) => name === action)?.type;
-  if (!schema.checksum_addresses || !type) return;
+  if (!schema.checksum_addresses || !type) return undefined;
   for (const address of new Set(withoutChecksum(schema.types, type, args))) {
     if (address === from.address) continue;
     const account = await ask(`account/${address}`);
     if (account.balance > 0 || account.next_nonce > 0) continue;
     const { validators, upcoming, former } = await ask("validators");
     if ([validators, upcoming, former].flat().some((validator) => validator?.key === address)) continue;
-    throw new Error(`nothing was sent: ${address} is not known to be in use, and 64 hexadecimal digits may hide a typing mistake: ` +
-      "ask its owner for the address with a checksum, which begins with synod1");
+    return `nothing was sent: ${address} is not known to be in use, and 64 hexadecimal digits may hide a typing mistake: ` +
+      "ask its owner for the address with a checksum, which begins with synod1";
   }
+  return undefined;
 }

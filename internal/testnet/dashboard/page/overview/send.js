@@ -4,12 +4,25 @@
 /** @import { Key } from "../synod.js" */
 import { find, ifAbsent, post, Refusal, sleep } from "../lib/api.js";
 import { connect, fromHex, SynodError, toHex } from "../synod.js";
-import { checkRecipients } from "./recipients.js";
+import { findMistypedRecipient } from "./recipients.js";
 
 /** @typedef {Omit<TxStatus, "block"> & {block?: {height: number}}} Progress */
 
 /** An error after which an order has not run, and never will. */
 export class Rejection extends Error {}
+
+/**
+ * Throws a Rejection if an order must not be sent. It is for an order of which nothing has left, so that any
+ * refusal, such as that of a stopped node, can end it. After another error the check must be repeated.
+ * @param {Order} order @param {AbortSignal} signal
+ */
+export async function check(order, signal) {
+  if (order.flags) return; // The server checks these in each attempt.
+  const mistake = await findMistypedRecipient(order, signal).catch((error) => {
+    throw error instanceof Refusal ? new Rejection(error.message) : error;
+  });
+  if (mistake) throw new Rejection(mistake);
+}
 
 /**
  * Makes one attempt. After any error but a Rejection, the payment may run, and the order must be repeated.
@@ -25,27 +38,21 @@ const remoteKey = ({ name, address }) => ({
 });
 
 /** Sends to a kvledger chain, and returns once the block is final. @type {typeof send} */
-async function sendWithModule(order, { first, signal, onStatus }) {
-  const { id, through, from, action, args, fee } = order;
-  if (first) {
-    await checkRecipients(order, signal).catch((error) => {
-      throw new Rejection(error.message);
-    });
-  }
-  const client = await connect(`api/node/${through}`, { journal: sessionStorage }).catch((error) => {
-    throw first ? new Rejection(error.message) : error;
-  });
+async function sendWithModule({ id, through, from, action, args, fee }, { signal, onStatus }) {
+  const client = await connect(`api/node/${through}`, { journal: sessionStorage });
   const { hash, height, receipt } = await client.send(remoteKey(from), action, args, { id, fee, onStatus, signal }).catch((error) => {
     const code = error instanceof SynodError && error.code;
     if (code === "failed") return error.outcome;
-    throw code === "pending" ? error : new Rejection(error.message);
+    // Once the payment may run, every error has the code "pending". Before that, only an answer ends it.
+    const isAnswer = code === "invalid" || code === "refused" || (error instanceof Refusal && error.status === 400);
+    throw isAnswer ? new Rejection(error.message) : error;
   });
   onStatus({ hash, stage: "included", block: { height }, receipt });
 }
 
 /** Lets the server encode a transaction from the text of its flags, and returns once that is in a block. @type {typeof send} */
-async function sendWithFlags({ id, through, node, from, action, args }, { first, signal, onStatus }) {
-  const { hash } = await post("send", { node: through, action, from: from.name, args, id }).catch((error) => {
+async function sendWithFlags({ id, through, node, from, action, args, fee }, { first, signal, onStatus }) {
+  const { hash } = await post("send", { node: through, action, from: from.name, args: { fee, ...args }, id }).catch((error) => {
     const status = error instanceof Refusal && error.status; // The server's function Uncertain explains these.
     throw status === 400 || (first && status && status !== 504) ? new Rejection(error.message) : error;
   });

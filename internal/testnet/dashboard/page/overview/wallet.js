@@ -2,7 +2,9 @@
 
 /** @import { Field, NamedAccount, World } from "../lib/types.js" */
 import { addressBook } from "../explorer/accounts.js";
+import { namesValidator } from "../explorer/staking.js";
 import { byId, fieldById, html, patch } from "../lib/dom.js";
+import { contentOf } from "./content.js";
 import { checkedDigits, schemaInput } from "./fields.js";
 import { Guard } from "./guard.js";
 
@@ -23,7 +25,7 @@ function flagInput({ name, help, kind, default: preset, example, optional }, acc
     if (text === "") return undefined;
     return kind === "number" ? checkedDigits(text, name) : text;
   };
-  return { name, read, input, element: html("label", {}, `${name} `, input) };
+  return { name, label: name, kind, read, input, element: html("label", {}, `${name} `, input) };
 }
 
 /** @param {World} world @param {string} action @param {NamedAccount[]} accounts */
@@ -34,7 +36,8 @@ export function inputsOf({ ledger, network }, action, accounts) {
   const flags = network.actions?.find(({ name }) => name === action)?.fields;
   // Only the server can read a Go type's own text form, or the unit of a duration, without which 30 means nanoseconds.
   if (!fields || (flags && fields.some((field) => field.own_text || /^\*?time\.Duration$/.test(field.type)))) {
-    return { inputs: (flags ?? []).map((flag) => flagInput(flag, accounts)), flags: true };
+    const all = (flags ?? []).map((flag) => flagInput(flag, accounts));
+    return { inputs: all.filter(({ name }) => name !== "fee"), fee: all.find(({ name }) => name === "fee"), flags: true };
   }
   const fee = flagInput({ name: "fee", help: "higher fees go first", kind: "number", default: String(ledger.default_fee) }, accounts);
   return { inputs: fields.map((field) => schemaInput(types, field, accounts)), fee, flags: false };
@@ -44,16 +47,21 @@ export function inputsOf({ ledger, network }, action, accounts) {
 function showAction(world, accounts) {
   const action = fieldById("action").value;
   const { inputs, fee, flags } = inputsOf(world, action, addressBook(world.network));
+  const validator = world.network.payees?.[0]; // The validators of the genesis come first.
+  for (const { label, input } of inputs) {
+    if (validator && namesValidator(world, action, label)) input.value = validator.name;
+  }
   byId("arguments").replaceChildren(...inputs.map(({ element }) => element), fee?.element ?? "");
   patch(byId("action-help"), world.ledger.actions?.find(({ name }) => name === action)?.help);
   const readOrder = () => {
     const through = Number(fieldById("through").value);
     const from = accounts.find(({ name }) => name === fieldById("from").value) ?? accounts[0];
     const args = Object.fromEntries(inputs.map(({ name, read }) => [name, read()]));
-    const typed = inputs.filter(({ input }) => input.value.trim()).map(({ input }) => `, ${input.dataset.field} ${input.value.trim()}`);
+    const typed = inputs.map(({ label, kind, input }) => ({ label, kind, text: input.value.trim() })).filter(({ text }) => text);
     return {
       id: crypto.randomUUID(), through, node: world.state.nodes[through].name, from, action, args, fee: fee?.read(),
-      flags, hasFee: Boolean(world.ledger.actions), summary: `${action}: from ${from.name}${typed.join("")}`,
+      flags, canChangeFee: Boolean(world.ledger.actions), content: contentOf(action, typed, addressBook(world.network)),
+      summary: [`${action}: from ${from.name}`, ...typed.map(({ label, text }) => `${label} ${text}`)].join(", "),
     };
   };
   byId("send").onsubmit = (event) => {
@@ -62,8 +70,26 @@ function showAction(world, accounts) {
   };
 }
 
-/** Builds the form from the ledger's actions, and again after an upgrade. @param {World} world */
+/** Takes the keyboard to the form, which comes after all the links and buttons of the overview. @param {Event} event */
+function skipToForm(event) {
+  const focus = () => byId("action").focus();
+  if (byId("overview").hidden) {
+    addEventListener("hashchange", focus, { once: true }); // The link leads to the overview.
+  } else {
+    event.preventDefault();
+    focus();
+  }
+}
+
+/** Draws the form and its payments, which also show the state of their nodes. @param {World} world */
 export function drawWallet(world) {
+  if (!world.network.controls) return;
+  buildForm(world);
+  guard?.draw();
+}
+
+/** Builds the form from the ledger's actions, and again after an upgrade. @param {World} world */
+function buildForm(world) {
   const { accounts } = world.network;
   const actions = world.ledger.actions ?? world.network.actions;
   const description = JSON.stringify(world.ledger);
@@ -77,4 +103,6 @@ export function drawWallet(world) {
   showAction(world, accounts);
   byId("action").onchange = () => showAction(world, accounts);
   byId("wallet").hidden = false;
+  byId("skip").hidden = false;
+  byId("skip").onclick = skipToForm;
 }
