@@ -190,11 +190,18 @@ func TestQuietChainStaysWithinTheTrustPeriod(t *testing.T) {
 		n := newHonestNetwork(c, honestSettings{K: 4, Slot: time.Second, Period: period, Idle: time.Hour}, env.Rand(c.Ctx))
 		n.Start(n.All()...)
 		n.requireHealth()
-		n.watch(2*period, func() {
-			n.Less(env.Now(n.Ctx).Sub(n.Genesis.SlotStart(n.Tip(n.fullNode).Point.Slot)), period*3/4)
-		})
+		tipAge := func() time.Duration { return env.Now(n.Ctx).Sub(n.Genesis.SlotStart(n.Tip(n.fullNode).Point.Slot)) }
+		n.watch(2*period, func() { n.Less(tipAge(), period*3/4) })
 		n.Less(n.Height(0), chain.BlockNo(16), "the chain still pauses")
-		n.bounce(n.fullNode)
+
+		// At this moment a power loss must not cost the last block, since the one before it is too old.
+		for range 4 { // the disk draws how much it loses
+			n.await("the end of a pause", func() bool { return tipAge() > period/2-time.Second })
+			n.Crash(n.fullNode)
+			n.Sleep(period / 4)
+			n.Start(n.fullNode)
+			n.Reach(n.Height(0)+1, n.fullNode)
+		}
 		n.requireHealth()
 	})
 }
