@@ -124,6 +124,20 @@ func (n *honestNetwork) restartAll() {
 	n.bounce(n.fullNode)
 }
 
+// replaceFullNode starts the full node with an empty store and a pin, and bounces it once it has caught up.
+func (n *honestNetwork) replaceFullNode() {
+	n.Stop(n.fullNode)
+	n.Wipe(n.fullNode)
+	n.Sleep(n.upTo(2 * n.Period))
+	validators := n.Except(n.fullNode)
+	tip := n.settledTip(validators)
+	hasSnapshot := tip.BlockNo > chain.BlockNo(2*n.K+20) // a new node with a pin exits if it gets none
+	n.pin, n.At[n.fullNode].Join = tip.Point.Hash, hasSnapshot && n.rand.IntN(2) == 0
+	n.Start(n.fullNode)
+	n.pay(n.All()...)
+	n.bounce(n.fullNode)
+}
+
 // settledTip returns a tip that some nodes share, since a pin that is rolled back leads nowhere.
 func (n *honestNetwork) settledTip(who []int) chain.Tip {
 	n.Agree(0, who...)
@@ -159,7 +173,7 @@ func TestHonestNetworksStayHealthy(t *testing.T) {
 				n.Start(n.All()...)
 				n.requireHealth()
 				for range 3 {
-					oneOf(r, n.restartOne, n.restartOne, n.restartAll)()
+					oneOf(r, n.restartOne, n.restartOne, n.restartAll, n.replaceFullNode)()
 					n.requireHealth()
 				}
 			})
@@ -216,6 +230,19 @@ func TestNodeWithAnOldFinalBlockRestartsWithoutANewPin(t *testing.T) {
 		n.requireHealth()
 		n.restartAll()
 		n.requireHealth()
+	})
+}
+
+func TestNewNodeGoesOnFromASnapshotThatIsOlderThanThePeriod(t *testing.T) {
+	simulateNamed(t, "praos", func(c *cluster) {
+		n := newHonestNetwork(c, honestSettings{K: 40, Slot: time.Second, Period: 30 * time.Second, EpochSlots: 5000}, env.Rand(c.Ctx))
+		validators := n.Except(n.fullNode)
+		n.Start(validators...)
+		n.Reach(60, validators...)
+		n.pin, n.At[n.fullNode].Join = n.settledTip(validators).Point.Hash, true
+		n.Start(n.fullNode)
+		n.requireHealth()
+		n.Positive(n.status(n.fullNode).Oldest)
 	})
 }
 
