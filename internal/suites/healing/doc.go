@@ -1,5 +1,6 @@
 // Package healing has only tests. They take every protocol of the catalogue through a return after
 // pruning, a lost disk and a restore of all members, and test state sync against faults and forgeries.
+// A campaign restarts the nodes of honest networks with drawn settings, and fails if any is stranded.
 //
 // # Concurrency
 //

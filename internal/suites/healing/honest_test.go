@@ -39,7 +39,7 @@ func drawSettings(r *rand.Rand, e catalog.Entry) honestSettings {
 	if e.Traits.Forks {
 		s.K = depthOf(e) * oneOf(r, 1, 2, 5) // the final block may always be older than the period
 	} else {
-		s.Idle = oneOf(r, 0, s.Period/8, s.Period, 100*s.Period)
+		s.Idle = oneOf(r, 0, s.Period/8, 2*s.Period, 100*s.Period)
 	}
 	return s
 }
@@ -103,10 +103,16 @@ func (n *honestNetwork) bounce(i int) {
 	n.Start(i)
 }
 
-// restartOne bounces a node after a time without transactions.
-func (n *honestNetwork) restartOne() {
-	n.Sleep(n.upTo(2 * n.Period))
-	n.bounce(oneOf(n.rand, n.fullNode, n.fullNode, 1+n.rand.IntN(n.fullNode-1)))
+// restartFullNode bounces the full node after more than a trust period without transactions.
+func (n *honestNetwork) restartFullNode() {
+	n.Sleep(n.Period + n.upTo(n.Period/2))
+	n.bounce(n.fullNode)
+}
+
+// restartValidator spares node 0, which takes the payments and may be the full node's pin.
+func (n *honestNetwork) restartValidator() {
+	n.Sleep(n.upTo(n.Period))
+	n.bounce(1 + n.rand.IntN(n.fullNode-1))
 }
 
 // restartAll stops the network for longer than the trust period. The validators need no pin. The full node
@@ -128,7 +134,7 @@ func (n *honestNetwork) restartAll() {
 func (n *honestNetwork) replaceFullNode() {
 	n.Stop(n.fullNode)
 	n.Wipe(n.fullNode)
-	n.Sleep(n.upTo(2 * n.Period))
+	n.Sleep(n.upTo(n.Period))
 	validators := n.Except(n.fullNode)
 	tip := n.settledTip(validators)
 	hasSnapshot := tip.BlockNo > chain.BlockNo(2*n.K+20) // a new node with a pin exits if it gets none
@@ -172,8 +178,9 @@ func TestHonestNetworksStayHealthy(t *testing.T) {
 				n := newHonestNetwork(c, s, r)
 				n.Start(n.All()...)
 				n.requireHealth()
-				for range 3 {
-					oneOf(r, n.restartOne, n.restartOne, n.restartAll, n.replaceFullNode)()
+				steps := []func(){n.restartFullNode, n.restartValidator, n.restartAll, n.replaceFullNode}
+				for _, i := range r.Perm(len(steps)) {
+					steps[i]()
 					n.requireHealth()
 				}
 			})
