@@ -91,6 +91,9 @@ func (r *replica) Status(tx *stm.Tx) Status {
 		m.Heard = s.heard[m.ID].height
 		m.Reachable = m.ID == r.config.Self || r.Reachable(tx, m.ID)
 	}
+	if refusal := r.explainRefusal(tx, s); refusal != "" {
+		s.Waiting = refusal
+	}
 	return s
 }
 

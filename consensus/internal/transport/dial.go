@@ -35,6 +35,7 @@ func (r *Router) dial(ctx context.Context, address string) error {
 // keepFollowing reopens a group's sessions with a peer, until ctx ends or a task panics.
 func (r *Router) keepFollowing(ctx context.Context, t *Transport, peer p2p.PeerID) error {
 	failures := failureLog{report: r.config.Report, peer: string(peer)}
+	defer t.noteRefusal(ctx, peer, false)
 	return mesh.Backoff{Min: retryMin, Max: retryMax}.Repeat(ctx, func(ctx context.Context) error {
 		began := env.Now(ctx)
 		err := r.follow(ctx, t, peer)

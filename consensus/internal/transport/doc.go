@@ -40,7 +40,8 @@
 // Once public peers have sent 256 MiB of unfinished records of over 1 MiB, the session of the second oldest is reset.
 // Light members share a budget of the same size.
 //
-// A [Router] runs the sessions of several groups over one network, without a node.
+// A [Router] runs the sessions of several groups over one network, without a node. It may keep a group private,
+// and then refuses a stranger with a hello that says so.
 //
 // # Components
 //

@@ -70,11 +70,7 @@ func (r *Router) rank(tx *stm.Tx) (next ranking) {
 		next.dial = slices.Sorted(slices.Values(r.config.Dial(tx)))
 	}
 	for _, address := range next.dial {
-		peer, reached := r.reached.Get(tx).Get(address)
-		if !reached {
-			peer = p2p.PeerID(address[strings.LastIndexByte(address, '/')+1:])
-		}
-		next.essential = append(next.essential, peer)
+		next.essential = append(next.essential, r.peerAt(tx, address))
 	}
 	next.trusted = slices.Clone(next.essential)
 	for _, group := range r.groups.Get(tx).All() {
@@ -100,6 +96,14 @@ func (r *Router) rank(tx *stm.Tx) (next ranking) {
 	}
 	slices.Sort(next.useful)
 	return next
+}
+
+// peerAt returns the peer that has answered at an address of Dial, or else the one that the address names.
+func (r *Router) peerAt(tx *stm.Tx, address string) p2p.PeerID {
+	if peer, reached := r.reached.Get(tx).Get(address); reached {
+		return peer
+	}
+	return p2p.PeerID(address[strings.LastIndexByte(address, '/')+1:])
 }
 
 // noteProof records that a peer holds the key of an ID. Each ID has one peer, the newest, and each

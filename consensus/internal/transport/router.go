@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
@@ -57,38 +56,6 @@ type Router struct {
 	ranking  *stm.Var[ranking]
 	reached  *stm.Var[persist.Trie[string, p2p.PeerID]] // the peer at each address of Dial
 	speakers *stm.Var[persist.Trie[p2p.PeerID, bool]]   // see noteSpeaker
-}
-
-// Admit reports whether a peer may have sessions with a group.
-type Admit = func(tx *stm.Tx, peer p2p.PeerID) bool
-
-// routed is a group that a Router serves.
-type routed struct {
-	transport *Transport
-	admit     Admit                                 // nil: all peers
-	proven    *stm.Var[map[consensus.ID]p2p.PeerID] // see noteProof
-}
-
-// serve runs an inbound session while its peer is admitted.
-func (g routed) serve(ctx context.Context, k kind, l *link, theirs *hello) error {
-	if g.admit == nil {
-		return g.transport.serve(ctx, k, l, theirs)
-	}
-	peer, until := l.Peer(), env.Now(ctx).Add(helloLimit/2) // before the peer takes our silence for a fault
-	admitted, err := p2p.Wait(ctx, l.Session, func(tx *stm.Tx) bool {
-		tx.Check(g.admit(tx, peer) || env.Reached(tx, until))
-		return g.admit(tx, peer)
-	})
-	if !admitted {
-		return err
-	}
-	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		s.Go("watch admission", func(ctx context.Context) error {
-			defer l.cancel()
-			return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(!g.admit(tx, peer)); return nil })
-		})
-		return g.transport.serve(ctx, k, l, theirs)
-	})
 }
 
 // inboundKey identifies a served session. A peer has at most one of each.
@@ -268,16 +235,20 @@ func (r *Router) endInbound(ctx context.Context, match func(inboundKey) bool) {
 
 // Serve runs the sessions of one group with every connected peer that is admitted, until ctx ends.
 func (r *Router) Serve(ctx context.Context, t *Transport, admit Admit) error {
+	return r.serve(ctx, newRouted(t, admit))
+}
+
+func (r *Router) serve(ctx context.Context, g routed) error {
+	t := g.transport
 	if err := t.SetPeerID(ctx, r.config.Network.Self()); err != nil {
 		return err
 	}
 	group := t.config.Group
-	proven := stm.NewVar(map[consensus.ID]p2p.PeerID{}).Label("router.proven")
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
 		if _, taken := r.groups.Get(tx).Get(group); taken {
 			return fmt.Errorf("transport: the network already has a replica of group %.16s; each needs a Cluster of its own", group)
 		}
-		r.groups.Set(tx, r.groups.Get(tx).Set(group, routed{t, admit, proven}))
+		r.groups.Set(tx, r.groups.Get(tx).Set(group, g))
 		return nil
 	})
 	if err != nil {
@@ -287,7 +258,7 @@ func (r *Router) Serve(ctx context.Context, t *Transport, admit Admit) error {
 	defer update(ctx, func(tx *stm.Tx) { r.groups.Set(tx, r.groups.Get(tx).Delete(group)) })
 	welcome := func(tx *stm.Tx) []p2p.PeerID {
 		return slices.DeleteFunc(slices.Clone(r.config.Network.Connected(tx)), func(p p2p.PeerID) bool {
-			return r.banned(tx, group, p) || admit != nil && !admit(tx, p)
+			return r.banned(tx, group, p) || !g.follows(tx, p)
 		})
 	}
 	return mesh.ForEach(ctx, welcome, func(ctx context.Context, peer p2p.PeerID) error { return r.keepFollowing(ctx, t, peer) })

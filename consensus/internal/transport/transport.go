@@ -29,7 +29,8 @@ var (
 // Transport is the network side of one replica.
 type Transport struct {
 	config    Config
-	hello     *stm.Var[*hello] // nil until SetPeerID
+	hello     *stm.Var[*hello]       // nil until SetPeerID
+	refusers  *stm.Var[[]p2p.PeerID] // sorted; see Refusers
 	sides     [kinds]sides
 	gossip    *gossip
 	direct    *direct
@@ -53,6 +54,7 @@ type Session struct {
 // New returns a transport. It calls none of the functions in c.
 func New(c Config) *Transport {
 	t := &Transport{config: c, hello: stm.NewVar[*hello](nil).Label("transport.hello")}
+	t.refusers = stm.NewVar[[]p2p.PeerID](nil).Label("transport.refusers")
 	t.long.budget = longRecordsBudget
 	t.lightLong.budget = longRecordsBudget
 	t.lightLong.class = trust.Light
@@ -174,6 +176,11 @@ func (t *Transport) start(ctx context.Context, k kind, c p2p.Conn) error {
 	}
 	l.rtt = env.Now(ctx).Sub(sent)
 	theirs := m.(*hello)
+	refused := theirs.group == refusalOf(t.config.Group)
+	t.noteRefusal(ctx, c.Peer, refused && c.IsEssential(ctx)) // a stranger must not put its advice into a status
+	if refused {
+		return fmt.Errorf("%w: %s", ErrRefused, c.Peer)
+	}
 	if theirs.group != t.config.Group {
 		return fmt.Errorf("%w: %s has no replica of group %.16s", ErrGroup, c.Peer, t.config.Group)
 	}
@@ -198,16 +205,25 @@ func (t *Transport) serve(ctx context.Context, k kind, l *link, theirs *hello) e
 	if theirs.group != t.config.Group || t.sides[k].serve == nil {
 		return refuseGroup(l, theirs)
 	}
-	if err := t.authenticate(k, l, theirs); err != nil {
+	if err := t.identify(ctx, k, l, theirs); err != nil {
 		return err
-	}
-	if l.id != "" && l.proved != nil {
-		update(ctx, l.proved)
 	}
 	if err := t.greet(ctx, l); err != nil {
 		return err
 	}
 	return t.sides[k].serve(ctx, l)
+}
+
+// identify authenticates an inbound session, unless that is done, and tells its Router.
+func (t *Transport) identify(ctx context.Context, k kind, l *link, theirs *hello) error {
+	if l.id != "" {
+		return nil
+	}
+	err := t.authenticate(k, l, theirs)
+	if l.id != "" && l.proved != nil {
+		update(ctx, l.proved)
+	}
+	return err
 }
 
 func (t *Transport) greet(ctx context.Context, l *link) error {
@@ -223,10 +239,15 @@ func (t *Transport) greet(ctx context.Context, l *link) error {
 
 // refuseGroup answers with a group that differs from the peer's, so that it learns the cause.
 func refuseGroup(l *link, theirs *hello) error {
-	if l.Send(&hello{group: chain.HashOf(theirs.group[:])}) == nil {
+	answerWithGroup(l, chain.HashOf(theirs.group[:]))
+	return fmt.Errorf("%w: %s asks for group %.16s", ErrGroup, l.Peer(), theirs.group)
+}
+
+// answerWithGroup ends a session with a hello whose group says why.
+func answerWithGroup(l *link, group chain.Hash) {
+	if l.Send(&hello{group: group}) == nil {
 		_ = l.Close(5 * time.Second) // the peer resets the stream once it has read the answer
 	}
-	return fmt.Errorf("%w: %s asks for group %.16s", ErrGroup, l.Peer(), theirs.group)
 }
 
 // authenticate sets the link's ID. Whether that is a member's is asked at each use, so a change of
