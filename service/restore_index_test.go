@@ -12,7 +12,9 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service/internal/session"
+	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/store"
 )
 
@@ -45,7 +47,7 @@ func TestIndexesKeepIncreasingAcrossARestore(t *testing.T) {
 		w.startWith(members, members...)
 		client := clientOf[job1](members...)
 		first := send(w, client, job1{}).Index
-		w.Greater(first, held+restoreSkip)
+		w.Greater(first, held+restoreMargin)
 		w.Less(first, uint64(1<<53))
 
 		w.deploy(w.program, members...)
@@ -85,14 +87,103 @@ func TestSecondRestoreOfABackupRepeatsNoIndex(t *testing.T) {
 	}
 }
 
+func TestTokensRiseBetweenRestoresOfDifferentBackups(t *testing.T) {
+	everyShape(t, func(w *world) {
+		w.program = jobs1(atVersion(0))
+		backups, held := [][]byte{w.sole().backup()}, uint64(0)
+		for _, from := range []int{0, 1, 2, 0, 3, 1} {
+			m := w.restored(backups[from])
+			w.Greater(w.token(m), held)
+			held, backups = w.token(m), append(backups, m.backup())
+			m.crash()
+			w.sleep(time.Second)
+		}
+	})
+}
+
+// backupAhead returns the backup of a cluster whose clock is two hours ahead. It begins with from, unless that is nil.
+func (w *world) backupAhead(from []byte) (backup []byte) {
+	machine := simnode.New(w.ctx, "ahead", simnode.Clock{Skew: 2 * time.Hour})
+	w.NoError(machine.Start(w.ctx, func(ctx context.Context) error {
+		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			defer s.Stop()
+			there := *w
+			there.ctx, there.scope, there.keys = ctx, s, 100
+			if from != nil {
+				there.config.Cluster, there.config.Restore = "ahead", bytes.NewReader(from)
+			}
+			m := there.sole()
+			there.token(m)
+			backup = m.backup()
+			return nil
+		})
+	}))
+	w.NoError(machine.Wait(w.ctx))
+	return backup
+}
+
+func TestTokensRiseBetweenRestoresOfABackupThatIsAhead(t *testing.T) {
+	for _, restoredAhead := range []bool{false, true} {
+		everyShape(t, func(w *world) {
+			w.noSnapshots()
+			w.program = jobs1(atVersion(0))
+			var origin []byte
+			if restoredAhead {
+				origin = w.sole().backup()
+			}
+			backup := w.backupAhead(origin)
+			first := w.restored(backup)
+			held := w.token(first)
+			agreed := first.components().applier.time.last.Load(w.ctx).stamp
+			w.Greater(agreed, stampOf(env.Now(w.ctx).Add(time.Hour)), "the agreed time has not fallen")
+
+			first.config.Restore = nil
+			w.deploy(w.program, first)
+			w.Equal(held+1, w.token(first), "a replay gives the same indexes")
+			for range 100 {
+				held = w.token(first)
+			}
+			w.Greater(w.token(w.restored(backup)), held)
+		})
+	}
+}
+
 func TestFloorOfARestore(t *testing.T) {
 	const second, day = uint64(time.Second), uint64(24 * time.Hour)
 	now := stampOf(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
-	young := restorePoint{Index: restoreSkip, Time: now - day}
-	require.Equal(t, now/1000, young.floorAt(now))
-	ahead := restorePoint{Index: now/1000 + restoreSkip, Time: now}
-	require.Equal(t, ahead.Index+1e6, ahead.floorAt(now+second))
-	require.Equal(t, ahead.Index, ahead.floorAt(now-day), "the clock is behind the backup")
+	for _, then := range []uint64{0, now - day, now + day} {
+		require.Equal(t, now/1000, restorePoint{Index: 500, Time: then}.floorAt(now))
+		require.Equal(t, now/1000, restorePoint{Index: (now - 2*day) / 1000, Time: then}.floorAt(now))
+	}
+	ahead := restorePoint{Index: now/1000 + restoreMargin, Time: now}
+	require.Equal(t, ahead.Index+1e6, ahead.floorAt(now+second), "the lead is kept")
+	require.Equal(t, ahead.Index+restoreMargin, ahead.floorAt(now-day), "the clocks are far behind")
+	require.Equal(t, ahead.floorAt(now-2*second)+1e6, ahead.floorAt(now-second), "the clocks are a little behind")
+}
+
+// The cluster may replay its blocks from the backup, and may have members that still run v0.9.0.
+func TestClusterThatV090HasRestoredKeepsItsIndexes(t *testing.T) {
+	simulate(t, 1, tendermint.Protocol(), func(w *world) {
+		w.program = jobs1(atVersion(0))
+		old := w.restored(w.sole().backup())
+		held := w.token(old)
+		m := w.restored(old.backup())
+		var from restorePoint
+		w.NoError(m.components().identity.change(w.ctx, func(id *identity) {
+			from = restorePoint{Index: held + 1<<36, Time: id.Genesis.Restored.Time}
+			id.Genesis.Skip, id.Genesis.Restored, id.FirstIndex = 1<<36, &from, from.Index+1
+		}))
+		a := m.components().applier
+		w.NoError(a.exclusive(w.ctx, func(ctx context.Context) error {
+			app := m.components().orderer.(*blockOrderer).app
+			a.locked.sessions.Clock, a.locked.now = from.Index, from.Time
+			w.False(app.raiseIndexOnce(ctx))
+			a.locked.now += uint64(time.Second)
+			w.True(app.raiseIndexOnce(ctx))
+			w.Equal(from.Index+1e6, a.locked.sessions.Clock)
+			return nil
+		}))
+	})
 }
 
 // A faulty proposer can order a command before any attestation of the time.
@@ -137,7 +228,7 @@ func TestOneFounderCannotHoldARestoredClusterInFormat1(t *testing.T) {
 		w.startWith(members, members...)
 		client := clientOf[job1](members[1])
 		w.NoError(w.within(20*time.Second, func(ctx context.Context) error { return second(client.Propose(ctx, job1{})) }))
-		w.Greater(send(w, client, job1{}).Index, held+restoreSkip)
+		w.Greater(send(w, client, job1{}).Index, held+restoreMargin)
 	})
 }
 
@@ -145,4 +236,6 @@ func TestOneFounderCannotHoldARestoredClusterInFormat1(t *testing.T) {
 func TestGenesisOfAnEarlierRestoreKeepsItsDigest(t *testing.T) {
 	g := genesis{Founders: []Member{{ID: "a"}}, SeedChunks: 1, Skip: 1000}
 	require.Equal(t, chain.HashOf(fmt.Appendf(nil, `["a"] %064d 1 1000`, 0)), g.digest())
+	g.Skip, g.Restored = 1<<36, &restorePoint{Index: 7, Time: 8}
+	require.Equal(t, chain.HashOf(fmt.Appendf(nil, `["a"] %064d 1 68719476736 7 8`, 0)), g.digest())
 }
