@@ -70,6 +70,7 @@ func TestRemovalEndsTheWaitForANewVoter(t *testing.T) {
 // A single voter decides alone, so nothing but the removal can end its wait.
 func TestOnlyAValidRemovalEndsTheWait(t *testing.T) {
 	everyShape(t, func(w *world) {
+		w.noSnapshots() // one would take the laggard past the command
 		members := []*testMember{w.sole()}
 		w.add(members[0].Client, 1)
 		slow, remover := w.laggard(members), w.admin(members...)
