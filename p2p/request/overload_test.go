@@ -2,6 +2,7 @@ package request_test
 
 import (
 	"context"
+	"os"
 	"testing"
 	"time"
 
@@ -57,4 +58,29 @@ func TestAbandonedQuestionsYieldButDoNotStarve(t *testing.T) {
 		require.NoError(t, env.Sleep(ctx, 10*time.Minute))
 		require.GreaterOrEqual(t, n.finished-*answers, 200+1, "all have arrived, although the callers fill the link")
 	})
+}
+
+// The node itself is enough for each quorum, so the server never has a call with a caller.
+func TestWritesOfQuorumsOpenTheWindowAgain(t *testing.T) {
+	for _, q := range []errand{{}, {Delay: trip / 20}} {
+		t.Run(q.Delay.String(), func(t *testing.T) {
+			runErrands(t, distant, errandKind(2*linkBytes, 5*time.Second), func(ctx context.Context, n *errands) {
+				client := n.pair(ctx)
+				require.NoError(t, n.Throttle(ctx, "server", linkBytes/4))
+				_, err := timed(ctx, client, errand{Bytes: 2*linkBytes - 10_000})
+				require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+				require.NoError(t, n.Throttle(ctx, "server", 0))
+				require.NoError(t, env.Sleep(ctx, 10*time.Second))
+
+				const writes = 500
+				n.finished = 0
+				for range writes {
+					require.NoError(t, client.Quorum(ctx, []p2p.PeerID{"client", "server"}, q, func(p2p.PeerID, []byte) bool { return true }, nil))
+					require.NoError(t, env.Sleep(ctx, trip/10))
+				}
+				require.NoError(t, env.Sleep(ctx, time.Second))
+				require.Greater(t, n.finished-writes, writes*9/10, "those that the server has handled")
+			})
+		})
+	}
 }

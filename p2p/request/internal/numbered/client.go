@@ -150,7 +150,7 @@ func (c *client) apply(tx *stm.Tx, f *frame) (err error) {
 	s := k.state.Get(tx)
 	switch {
 	case f.tag == tagFailure:
-		c.settle(tx, k, Outcome{Err: c.failure(tx, f)}, code(f.data[0]))
+		c.settle(tx, k, Outcome{Err: c.failure(tx, f)}, code(f.data[0]) == codeLate)
 		return nil
 	case f.tag == tagPart:
 		s.answer, err = s.answer.with(f)
@@ -170,7 +170,7 @@ func (c *client) apply(tx *stm.Tx, f *frame) (err error) {
 	}
 	switch {
 	case s.answer.whole():
-		c.settle(tx, k, Outcome{answer: s.answer}, 0)
+		c.settle(tx, k, Outcome{answer: s.answer}, false)
 	case k.finished.Get(tx):
 		s.answer = s.answer.emptied()
 		k.state.Set(tx, s)
@@ -190,11 +190,11 @@ func (c *client) failure(tx *stm.Tx, f *frame) error {
 	return err
 }
 
-// settle ends a call at its final frame, and passes its place on. The code of an answer is 0.
-func (c *client) settle(tx *stm.Tx, k *call, o Outcome, failure code) {
+// settle ends a call at its final frame, and passes its place on.
+func (c *client) settle(tx *stm.Tx, k *call, o Outcome, slowReply bool) {
 	p, s, now := c.places.Get(tx), k.state.Get(tx), env.Time(tx)
 	oldest, _, _ := p.open.First()
-	ended := sample{took: now.Sub(s.opened), crowd: s.crowd, oldest: s.number == oldest, failure: failure, postponed: s.postponed}
+	ended := sample{took: now.Sub(s.opened), crowd: s.crowd, oldest: s.number == oldest, slowReply: slowReply, postponed: s.postponed}
 	if next := c.window.Get(tx).after(ended, now, c.kind.Within); next != c.window.Get(tx) {
 		c.window.Set(tx, next)
 	}

@@ -18,20 +18,19 @@ type sample struct {
 	took      time.Duration // since the call got its place
 	crowd     int           // how many calls were open then, including this one
 	oldest    bool          // no older call is open
-	failure   code          // 0 after an answer
+	slowReply bool          // the server says that the reply has run out of time
 	postponed bool          // its question has let all others go first
 }
 
-// after returns the window after a call has ended.
+// after returns the window after a call has ended. Abandoned calls open it too, since the slower
+// members of a quorum get no others, and would miss its writes.
 func (w window) after(s sample, now time.Time, within time.Duration) window {
 	switch {
-	case s.postponed: // its time says nothing of the link
-	case s.took > within && s.failure != codeLate:
+	case s.took > within && !s.slowReply && !s.postponed:
 		return window{min(w.calls, max(1, s.crowd/2)), now}
 	case w.calls == callsMax:
 	case now.Sub(w.shrunkAt) > windowMemory*within:
 		w.calls = callsMax
-	case s.failure == codeCancelled: // its answer has not had to travel
 	case !s.oldest: // a small call may have overtaken the link's queue
 	case s.took <= within*3/8: // twice as many would take three quarters of Within
 		w.calls = max(w.calls, min(2*s.crowd, callsMax))
