@@ -102,3 +102,33 @@ func TestKindWithoutLimitsBlamesNobody(t *testing.T) {
 		return nil
 	}).Err)
 }
+
+func TestSessionAboveOurLimitsIsNoProofOfMalice(t *testing.T) {
+	low := Kind[[]byte, []byte]{Name: "echo", Version: 1, QuestionBytes: 64, AnswerBytes: 64, Within: time.Second}
+	longQuestions, longAnswers := low, low
+	longQuestions.QuestionBytes, longAnswers.AnswerBytes = 1000, 1000
+	for _, c := range []struct {
+		client, server Kind[[]byte, []byte]
+		question       int
+	}{{longQuestions, low, 500}, {low, longAnswers, 0}} {
+		var reported []*p2p.Violation
+		report := func(_ context.Context, v *p2p.Violation) { reported = append(reported, v) }
+		require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+			mine, theirs := p2ptest.Pipe(ctx)
+			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				s.Go("server", func(ctx context.Context) error {
+					reply := func(context.Context, []byte) ([]byte, error) { return make([]byte, 500), nil }
+					_ = c.server.Serve(ctx, p2p.Conn{Stream: theirs, Report: report}, reply) // the stream is reset
+					return nil
+				})
+				asker := c.client.Start(ctx, p2p.Conn{Stream: mine, Report: report})
+				_, err := asker.Ask(make([]byte, c.question))
+				require.Error(t, err)
+				require.Error(t, asker.Close())
+				return nil
+			})
+		}).Err)
+		require.Len(t, reported, 1)
+		require.ErrorIs(t, reported[0], p2p.ErrUnproven)
+	}
+}
