@@ -19,6 +19,7 @@ type execution struct {
 	asker    *execution        // whose Get has begun this one, even if it has left since; or nil
 	waiters  *stm.Var[waiters] // of its flight
 	returned atomic.Bool
+	loaded   atomic.Bool // it has returned a value, and so needs none of the loads that it has asked for
 }
 
 // target is what a load loads. A flight would not do, since a slow cycle outlasts its first flights.
@@ -44,7 +45,9 @@ func (c *Cache[K, V]) tracked(key K, f *flight[V], asker *execution, load func(c
 	return func(ctx context.Context) (V, error) {
 		e := &execution{target: target[K, V]{c, key}, asker: asker, waiters: f.waiters}
 		defer e.returned.Store(true)
-		return load(context.WithValue(ctx, executionKey{}, e))
+		v, err := load(context.WithValue(ctx, executionKey{}, e))
+		e.loaded.Store(err == nil)
+		return v, err
 	}
 }
 
@@ -52,7 +55,7 @@ func (c *Cache[K, V]) tracked(key K, f *flight[V], asker *execution, load func(c
 // indirectly. It needs no transaction: each load joins a flight before it looks, so the last one
 // that closes a cycle sees all of it.
 func (e *execution) worksFor(ctx context.Context, target any, seen map[*execution]bool) bool {
-	for ; e != nil; e = e.asker {
+	for ; e != nil && !e.loaded.Load(); e = e.asker {
 		if e.target == target {
 			return true
 		}

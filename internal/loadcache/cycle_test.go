@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
 )
 
 // ring has keys whose loads each work for a time, and then ask for the next key. The keys take turns at the caches.
@@ -117,5 +118,28 @@ func TestTaskThatALoadLeavesBehindMayRefreshItsKey(t *testing.T) {
 			}
 		}
 		return nil
+	}))
+}
+
+// The first page reads the second ahead. That needs the first, which has left the cache by then.
+func TestLoadThatHasSucceededIsInNoCycle(t *testing.T) {
+	require.NoError(t, served(Config[int]{}, func(ctx context.Context, c *Cache[int, int]) error {
+		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			second := func(ctx context.Context) (int, error) {
+				if err := env.Sleep(ctx, time.Minute); err != nil {
+					return 0, err
+				}
+				commit(ctx, func(tx *stm.Tx) { c.Forget(tx, 1) })
+				return c.Get(ctx, 1, loadFor(0, 1))
+			}
+			_, err := c.Get(ctx, 1, func(loading context.Context) (int, error) {
+				s.Go("ahead", func(context.Context) error {
+					_, err := c.Get(env.WithoutCancel(loading), 2, second)
+					return err
+				})
+				return 1, env.Sleep(loading, time.Second)
+			})
+			return err
+		})
 	}))
 }
