@@ -76,7 +76,28 @@ func (pr *prober) confirmFounding(ctx context.Context) error {
 	if err := await(ctx, func(tx *stm.Tx) bool { return len(pr.view.missingFounders(tx)) == 0 }); err != nil {
 		return err
 	}
-	return pr.identity.change(ctx, func(id *identity) { id.Unconfirmed = false })
+	lowest := peek(ctx, pr.view.lowestFounderVersion)
+	return pr.identity.change(ctx, func(id *identity) {
+		id.Unconfirmed = false
+		if lowest < pr.config.Version {
+			id.LowestVersion = &lowest
+		}
+	})
+}
+
+// lowestFounderVersion returns the lowest Config.Version that this member has heard of a founder, also of one that
+// is down now. If a quorum activated a higher one meanwhile, that founder could not start again.
+func (v *clusterView) lowestFounderVersion(tx *stm.Tx) uint64 {
+	lowest := v.config.Version
+	if stored := v.identity.get(tx).LowestVersion; stored != nil {
+		lowest = min(lowest, *stored)
+	}
+	for _, p := range v.probes.Get(tx) {
+		if p.newFounder {
+			lowest = min(lowest, p.supported.version)
+		}
+	}
+	return lowest
 }
 
 // noteFounder has the first ping of a missing founder returned at once. The last founder to start would otherwise
