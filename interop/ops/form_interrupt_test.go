@@ -43,7 +43,7 @@ func (p tab) sendUpTo(s step, amount int) string {
 	})(window.held, 0)`, s.request, s.delivered))
 	p.send(fmt.Sprint(amount))
 	p.MustWait(`(amount) => "url" in window.held || document.querySelector("#sent .payment:has(.bad)")?.textContent.includes("amount " + amount)`, amount)
-	return p.MustEval(`() => window.held.url ?? ""`).Str()
+	return strings.TrimSuffix(p.MustEval(`() => window.held.url ?? ""`).Str(), "?")
 }
 
 // settle lets the held request of sendUpTo succeed or fail.
