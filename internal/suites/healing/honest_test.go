@@ -16,7 +16,6 @@ import (
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/light"
-	"github.com/synodkit/synod/stm"
 )
 
 // honestSettings are the settings that other tests hold fixed. All nodes of a network share them.
@@ -41,6 +40,7 @@ func drawSettings(r *rand.Rand, e catalog.Entry) honestSettings {
 	} else {
 		s.Idle = oneOf(r, 0, s.Period/8, 2*s.Period, 100*s.Period)
 	}
+	s.PinsURL = s.PinsURL || s.K == 1 // the peers' snapshots pass a hash after K blocks, which makes it too old
 	return s
 }
 
@@ -150,11 +150,20 @@ func (n *honestNetwork) settledTip(who []int) chain.Tip {
 	return n.Tip(who[0])
 }
 
+// requireReady waits for the readiness of a node, and fails with the node's own reason.
+func (n *honestNetwork) requireReady(i int) {
+	ready := n.Node(i).Health().Ready
+	for due := env.Now(n.Ctx).Add(n.Timeout); nodetest.Query(n, ready) != nil && env.Now(n.Ctx).Before(due); {
+		n.Sleep(n.Slot)
+	}
+	n.NoError(nodetest.Query(n, ready), "node %d", i)
+}
+
 // requireHealth is the oracle: no node is stranded, forked, banned or told that it is late.
 func (n *honestNetwork) requireHealth() {
 	n.pay(n.All()...)
 	for _, i := range n.All() {
-		n.Await(i, "readiness", func(tx *stm.Tx, running *coinNode) bool { return running.Health().Ready(tx) == nil })
+		n.requireReady(i)
 		n.NoError(n.At[i].Warned(node.Violated, node.Mismatched, node.Equivocated, node.StoreLost, node.DeepFork, node.OwnBlockRefused))
 		if err := n.At[i].Warned(node.EngineWarning); !n.wasLate && errors.Is(err, light.ErrExpired) {
 			n.Must(fmt.Errorf("node %d was never away: %w", i, err))
