@@ -68,6 +68,28 @@ func testChoiceOfEra(t *testing.T, p host.Protocol) {
 	})
 }
 
+// The node may have run with another file than the default one: its program has its own, or the store is moved after Rejoin.
+func TestTheDefaultFileNeverShowsAnEraToBeUnused(t *testing.T) {
+	dir := t.TempDir()
+	simulateForeign(t, tendermint.Protocol(), func(c *foreignCluster) {
+		files := process.MemoryFiles{}
+		rejoin := func(era uint64) error {
+			cfg := c.configOf(0, true)
+			cfg.Era = era
+			return recovery.Rejoin(files.Mount(c.Ctx), forwarding{restoredCopy(c.Ctx, t, c.At[0].Store), dir}, cfg)
+		}
+		require.NoError(c, rejoin(1))
+		require.ErrorIs(c, rejoin(0), host.ErrEra, "the node may have run in era 1 since")
+
+		require.Len(c, files, 1)
+		for name := range files {
+			files[name] = []byte("7\nera 3\n")
+		}
+		require.ErrorIs(c, rejoin(3), host.ErrEra)
+		require.NoError(c, rejoin(4))
+	})
+}
+
 func TestCheckpointShowsAUsedEra(t *testing.T) {
 	simulateForeign(t, tendermint.Protocol(), func(c *foreignCluster) {
 		rejoin := func(era uint64) error {
