@@ -29,6 +29,7 @@ func GenerationFile(dir, member string) string {
 //
 // If DIR's parent is read-only, as that of a mounted volume often is, the directory is DIR/.generation. A
 // copy of all of DIR then takes the file along, but "rm DIR/*" and a copy of the store's files do not.
+// That directory stays in use when the parent becomes writable, since a new file would accept any store.
 func DefaultGenerationFile(st store.Store, member string) (string, error) {
 	return defaultGenerationFile(st, member, durable.MakeDir)
 }
@@ -38,21 +39,29 @@ func defaultGenerationFile(st store.Store, member string, makeDir func(string) e
 	if !ok {
 		return "", nil
 	}
-	if _, err := os.Stat(located.Dir()); errors.Is(err, fs.ErrNotExist) { // it is on another kind of file system
+	if isMissing(located.Dir()) { // it is on another kind of file system
 		return "", nil
 	}
 	storeDir, err := filepath.Abs(located.Dir())
 	if err != nil {
 		return "", err
 	}
-	dir := storeDir + generationDirEnding
+	dir, inside := storeDir+generationDirEnding, filepath.Join(storeDir, generationDirEnding)
+	if isMissing(dir) && !isMissing(inside) {
+		dir = inside
+	}
 	err = makeDir(dir)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
-		dir = filepath.Join(storeDir, generationDirEnding)
+		dir = inside
 		err = makeDir(dir)
 	}
 	if err != nil {
 		return "", fmt.Errorf("recovery: making the directory of the store's generation file: %w", err)
 	}
 	return GenerationFile(dir, member), nil
+}
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
 }

@@ -56,6 +56,17 @@ func TestOnlyAReadOnlyParentMovesTheGenerationFileIntoTheStore(t *testing.T) {
 	}
 }
 
+func TestTheGenerationFileStaysInsideWhenTheParentBecomesWritable(t *testing.T) {
+	st := storeIn{dir: t.TempDir()}
+	inside, beside := filepath.Join(st.dir, ".generation"), st.dir+".generation"
+	for _, dir := range []string{inside, beside} { // with both, the inner one may have come with an older copy
+		require.NoError(t, os.Mkdir(dir, 0o700))
+		file, err := DefaultGenerationFile(st, "a")
+		require.NoError(t, err)
+		require.Equal(t, dir, filepath.Dir(file))
+	}
+}
+
 func TestTwoGuardsOfOneStoreNeverMakeItStale(t *testing.T) {
 	st := storeIn{store.NewMemory(), t.TempDir()}
 	var guards []*Guard

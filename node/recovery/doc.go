@@ -6,10 +6,13 @@
 // An emptied store looks like a first start, and an older copy looks like a restart. A [Guard] tells
 // them apart by a counter, the generation, that it keeps both in the store and in a file outside it.
 //
-// node.Start runs a guard for a validator on a Pebble store, and so do embedded.Start, service.NewNode and
-// abci.New. For a store in DIR, each key has a generation file in the directory DIR.generation. If DIR's
-// parent is read-only, that directory is DIR/.generation. Move it along with the store, but never put an
-// older copy of it back. To begin a new network on an emptied store, delete it.
+// node.Start runs a guard for a validator on a Pebble store, and so do service.NewNode, abci.New, and
+// embedded.Start with a Config.Store. For a store in DIR, each key has a generation file in the directory
+// DIR.generation. Move that directory along with the store, but never put an older copy of it back. Delete
+// it to begin a new network on an emptied store.
+//
+// If DIR's parent is read-only at the first start, that directory is DIR/.generation. A node that cannot
+// write its file does not start, so move DIR.generation to that place before you make the parent read-only.
 //
 // A store that wraps Pebble's gets that guard if it has the method Dir too. For any other store, or to keep
 // the file on another volume, run your own guard. It replaces that of node.Start:
@@ -54,8 +57,8 @@
 // two places, or the loss of only the last two seconds before a crash. The default file is found by the
 // store's real path, so it does not reveal an older copy at another path.
 //
-// Rejoin trusts the checkpoint
-// and a bound on clock skew. If the other members have no quorum, no checkpoint can qualify and
-// there is no safe way back: see Config.Unsafe. Bullshark assumes that the validator did not stop
-// more than 50 rounds after the last decision; the host ends a replica that meets a forgotten vote.
+// Rejoin trusts the checkpoint and a bound on clock skew. If the other members have no quorum, no
+// checkpoint can qualify and there is no safe way back: see Config.Unsafe. Bullshark assumes that the
+// validator did not stop more than 50 rounds after the last decision; the host ends a replica that
+// meets a forgotten vote.
 package recovery
