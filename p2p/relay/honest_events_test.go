@@ -20,7 +20,7 @@ func (w *honestWorld) launch() {
 			w.boot(h)
 		}
 	}
-	w.watch(5*time.Second + within(w.rand, 10*time.Second))
+	w.watch(recoveryTime + within(w.rand, launchTime-recoveryTime))
 	if !late.up {
 		w.watch(w.drawOutage())
 		w.log("%s starts", late.id)
@@ -46,6 +46,7 @@ func (w *honestWorld) retire(h *host) bool {
 	}
 	if w.rand.IntN(3) > 0 {
 		w.log("%s loses power", h.id)
+		h.vanished = true
 		must(0, w.net.Vanish(w.ctx, h.id))
 	} else {
 		w.log("%s retires", h.id)
@@ -55,7 +56,7 @@ func (w *honestWorld) retire(h *host) bool {
 }
 
 func (w *honestWorld) restart(h *host) bool {
-	losesStore := w.rand.IntN(3) == 0 && !h.leads() && w.isSpare(h)
+	losesStore := w.rand.IntN(3) == 0 && !h.leads() && w.isSpare(h) && !w.hasPruningPeer(h)
 	h.up = false
 	outage := w.drawOutage()
 	h.up = true
@@ -118,7 +119,7 @@ func (w *honestWorld) partition(first *host) bool {
 
 // drawOutage returns for how long the present groups stay apart. It is negative if they must not part at all.
 func (w *honestWorld) drawOutage() time.Duration {
-	limit := min(time.Duration(3*w.k)*w.slot+5*time.Second, 150*w.slot)
+	limit := w.outageMax()
 	if groups := w.groups(); len(groups) > 1 && leadersOf(groups[1]) > 0 {
 		limit = min(limit, w.apartMax(leadersOf(groups[1])))
 	}
@@ -134,6 +135,11 @@ func (w *honestWorld) isSpare(h *host) bool {
 	groups := w.groups()
 	h.up = true
 	return len(groups) == 1 && len(groups[0]) > 1 && leadersOf(groups[0]) > 0
+}
+
+// hasPruningPeer reports whether a peer of a host may lack the oldest blocks, and so rightly turn a new node away.
+func (w *honestWorld) hasPruningPeer(h *host) bool {
+	return slices.ContainsFunc(w.hosts, func(peer *host) bool { return peer.retain > 0 && areLinked(h, peer) })
 }
 
 // isBackedUp reports whether another running host has all but the newest blocks of a host's chain.

@@ -5,6 +5,9 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"io"
+	"iter"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -27,6 +30,7 @@ type hostState struct {
 	task  *registry.Task[error]
 
 	up, parted bool
+	vanished   bool          // it has lost power
 	joined     time.Time     // the largest group
 	lagged     time.Duration // while the network was calm
 }
@@ -38,12 +42,9 @@ func (w *honestWorld) boot(h *host) {
 	}
 	opened := stm.NewVar(false)
 	run := func(ctx context.Context, s *registry.Scope) error {
-		h.chain = must(chainsel.Open(ctx, s, chainsel.Config[int]{
-			K: w.k, Ledger: new(member), Store: h.store,
-			CompareHeaders: func(a, b *chain.Header) int { return bytes.Compare(a.Proof(), b.Proof()) },
-		}))
+		h.chain = must(chainsel.Open(ctx, s, w.chainConfig(h)))
 		blocks := relay.New(s, h.chain, relay.Config{})
-		network := must(w.net.Join(ctx, h.id, simnet.NodeConfig{}))
+		network := must(w.net.Join(ctx, h.id, simnet.NodeConfig{BytesPerSecond: h.bytesPerSecond}))
 		defer network.Leave()
 		if h.leads() {
 			s.Go("forge", func(ctx context.Context) error { return w.forge(ctx, h, blocks) })
@@ -63,6 +64,20 @@ func (w *honestWorld) boot(h *host) {
 	w.calmFrom = env.Now(w.ctx).Add(catchUpTime)
 }
 
+func (w *honestWorld) chainConfig(h *host) chainsel.Config[int] {
+	config := chainsel.Config[int]{
+		K: w.k, Ledger: new(member), Store: h.store,
+		CompareHeaders: func(a, b *chain.Header) int { return bytes.Compare(a.Proof(), b.Proof()) },
+		QueueMax:       h.queueMax, VolatileMax: h.volatileMax, VolatileBytesMax: h.volatileBytesMax,
+	}
+	if h.retain > 0 {
+		config.Retain, config.SnapshotEvery = h.retain, 8
+		config.Encode = func(int) iter.Seq[[]byte] { return slices.Values([][]byte{{0}}) }
+		config.Decode = func(io.Reader, chain.Block) (int, error) { return 0, nil }
+	}
+	return config
+}
+
 // kill ends a node wherever it is. Its store keeps what was durable.
 func (w *honestWorld) kill(h *host) {
 	w.finals = append(w.finals, w.selection(h).Anchor())
@@ -75,7 +90,8 @@ func (w *honestWorld) kill(h *host) {
 // out, and one that returns on a losing fork is out of reach until it has switched.
 func (w *honestWorld) checkFailure(ctx context.Context, h *host, f mesh.Failed) {
 	violation, violated := errors.AsType[*p2p.Violation](f.Err)
-	blames := violated && violation.Kind != p2p.Timeout
+	hasVanished := slices.ContainsFunc(w.hosts, func(peer *host) bool { return peer.id == f.Peer && peer.vanished })
+	blames := violated && !(violation.Kind == p2p.Timeout && hasVanished)
 	staysApart := errors.As(f.Err, new(*chainsync.DeepForkError)) && env.Now(ctx).After(w.calmFrom)
 	refuses := errors.Is(f.Err, relay.ErrLookahead) || errors.Is(f.Err, chainsel.ErrLimit) || errors.Is(f.Err, chainsel.ErrNotFound)
 	if blames || staysApart || refuses {
@@ -104,9 +120,12 @@ func (w *honestWorld) forge(ctx context.Context, h *host, blocks *relay.Relay) e
 			continue
 		}
 		tip := ours.Tip()
-		fields := chain.Fields{Slot: slot, BlockNo: tip.BlockNo + 1, Prev: tip.Point.Hash, BodyHash: chain.HashOf(nil)}
+		body := make([]byte, w.body)
+		fields := chain.Fields{Slot: slot, BlockNo: tip.BlockNo + 1, Prev: tip.Point.Hash, BodyHash: chain.HashOf(body), BodySize: uint32(w.body)}
 		proof := binary.BigEndian.AppendUint64(nil, weightOf(ours)+h.weight)
-		if _, err := h.chain.AddBlock(ctx, chain.Block{Header: chain.NewHeader(fields, proof)}); err != nil {
+		header := chain.NewHeader(fields, proof)
+		w.parents[header.Tip()] = tip
+		if _, err := h.chain.AddBlock(ctx, chain.Block{Header: header, Body: body}); err != nil {
 			return err
 		}
 	}

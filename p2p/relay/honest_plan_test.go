@@ -14,6 +14,8 @@ import (
 const (
 	lightest       = 10                     // the least weight of a block
 	distantLatency = 150 * time.Millisecond // of the distant follower's link
+	headerBytes    = 200                    // with the messages that carry a block
+	launchTime     = 15 * time.Second       // at most, before the outage of a host that starts late
 	redialTime     = 3 * time.Second        // mesh.Run's longest pause, and a few round trips
 )
 
@@ -24,6 +26,7 @@ type plan struct {
 	latency time.Duration
 	leaders int
 	spread  int // every block weighs less than so many of the lightest; 1 if all weigh the same
+	body    int // the bytes of each block's body
 	hosts   []*host
 }
 
@@ -35,7 +38,14 @@ type host struct {
 	weight  uint64 // of each of its blocks; 0 for a follower
 	distant bool   // a follower with a single, slow link
 
+	limits
 	hostState
+}
+
+// limits are the settings that differ between hosts. Each is 0 for the default, or for no limit.
+type limits struct {
+	retain, queueMax, volatileMax, volatileBytesMax int
+	bytesPerSecond                                  int // over all of its links
 }
 
 func (h *host) leads() bool { return h.weight > 0 }
@@ -106,6 +116,30 @@ func (p *plan) drawDialLists(r *rand.Rand) {
 	}
 }
 
+// drawLimits draws the size of blocks, and limits for each host that are tight but leave room for the plan.
+func (p *plan) drawLimits(r *rand.Rand) {
+	p.body = oneOf(r, 0, 300, 4000)
+	blockBytes := p.body + headerBytes
+	blocksPerSecond := max(100, 4*len(p.hosts)*len(p.hosts)*int(time.Second)/int(p.slot)) // a block still crosses in a slot
+	forks := p.spread * (2*p.k + 8)                                                       // the blocks of a fork that wins, and of the one that it replaces
+	// A host may be stopped again while it waits for latecomers, and then gets no block between two outages.
+	longestAbsence := 2*p.outageMax() + launchTime
+	for _, h := range p.hosts {
+		h.limits = limits{
+			retain:           oneOf(r, 0, 0, p.k+int(longestAbsence/p.slot)),
+			queueMax:         oneOf(r, 0, 1, 8),
+			volatileMax:      oneOf(r, 0, forks),
+			volatileBytesMax: oneOf(r, 0, forks*headerBytes+8*blockBytes), // only bodies are staged
+			bytesPerSecond:   oneOf(r, 0, 1, 4) * blocksPerSecond * blockBytes,
+		}
+	}
+}
+
+// outageMax returns for how long any host may be away.
+func (p *plan) outageMax() time.Duration {
+	return min(time.Duration(3*p.k)*p.slot+5*time.Second, 150*p.slot)
+}
+
 // apartMax returns for how long so many leaders may be cut off. Until they have dialled again, they make
 // at most K/2 blocks, and those weigh less than K others. So either side can still switch to the better chain.
 func (p *plan) apartMax(leaders int) time.Duration {
@@ -126,9 +160,9 @@ func (p *plan) links() simnet.Config {
 
 func (p *plan) String() string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "K %d, slot %v, latency %v", p.k, p.slot, p.latency.Round(time.Millisecond))
+	fmt.Fprintf(&text, "K %d, slot %v, latency %v, bodies of %d bytes", p.k, p.slot, p.latency.Round(time.Millisecond), p.body)
 	for _, h := range p.hosts {
-		fmt.Fprintf(&text, "; %s (weight %d) dials %v", h.id, h.weight, h.dial)
+		fmt.Fprintf(&text, "; %s (weight %d) dials %v with %+v", h.id, h.weight, h.dial, h.limits)
 	}
 	return text.String()
 }

@@ -26,13 +26,15 @@ const (
 )
 
 // TestHonestNetworks runs networks in which nobody misbehaves. A seed draws K, the slot, the weights, the
-// links, the dial lists and the faults. No fault lasts long enough to excuse a fork, so no network may fork,
-// no node may blame a peer, refuse a chain or lag, and nearly every slot must have its block.
+// links, the dial lists, each node's retention, bandwidth and limits, and the faults. No fault lasts long enough
+// to excuse a fork, so no network may fork, no node may blame a peer, refuse a chain or lag, and nearly
+// every slot must have its block.
 func TestHonestNetworks(t *testing.T) {
 	for seed := range long.Seeds(12, 500) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
-			w := &honestWorld{plan: drawPlan(r), rand: r, objections: map[string]string{}}
+			w := &honestWorld{plan: drawPlan(r), rand: r, objections: map[string]string{}, parents: map[chain.Tip]chain.Tip{}}
+			w.drawLimits(rand.New(rand.NewPCG(seed, 1)))
 			report := sim.Run(seed, func(ctx context.Context) error { return registry.Run(ctx, w.run) }, sim.StepsMax(50_000_000))
 			if report.Err != nil || len(w.objections) > 0 {
 				t.Errorf("%v\n%v\n%s\nerror: %.1500v", w.objections, &w.plan, strings.Join(w.history, "; "), report.Err)
@@ -50,9 +52,10 @@ type honestWorld struct {
 	net   *simnet.Net
 	began time.Time
 
-	calmFrom   time.Time   // from then on, no node may lag
-	due        float64     // the weight of the blocks that leaders had to make
-	finals     []chain.Tip // that any node has had
+	calmFrom   time.Time               // from then on, no node may lag
+	due        float64                 // the weight of the blocks that leaders had to make
+	finals     []chain.Tip             // that any node has had
+	parents    map[chain.Tip]chain.Tip // of all blocks, since nodes prune theirs
 	history    []string
 	objections map[string]string // the first of each kind
 }
@@ -126,11 +129,12 @@ func (w *honestWorld) judge() {
 		w.finals = append(w.finals, w.selection(h).Anchor())
 	}
 	best := w.heaviest(running)
+	onBestChain := map[chain.Tip]bool{}
+	for tip := w.selection(best).Tip(); tip.BlockNo > 0; tip = w.parents[tip] {
+		onBestChain[tip] = true
+	}
 	for _, final := range w.finals {
-		if final.BlockNo == 0 {
-			continue
-		}
-		if header, err := best.chain.At(w.ctx, final.BlockNo); err != nil || header.Tip() != final {
+		if final.BlockNo > 0 && !onBestChain[final] {
 			w.object("fork", "a node has made a block %d final that %s lacks", final.BlockNo, best.id)
 		}
 	}
