@@ -62,6 +62,31 @@ func TestCatchUpPassesADialledPeerThatIsGone(t *testing.T) {
 	}
 }
 
+// The far peer's round trip takes 4 s, so it pauses for that long before each batch of headers.
+func TestDialledPeerOnASlowLinkKeepsItsSay(t *testing.T) {
+	for _, dial := range [][]string{{"far"}, {"far", "stray"}} {
+		withFirstSync(t, func(f *firstSync) {
+			best := f.chain("best", 100, 1)
+			f.serve("far", best, pace{})
+			f.serve("stray", f.chain("stray", 50, 1), pace{})
+			f.start(dial...)
+			f.pass(time.Minute)
+			assert.Equal(t, f.tip(best).String(), f.tip(f.ours).String(), dial)
+		})
+	}
+}
+
+// The dialled peer pauses before the fork, and the public peer's chain of light blocks has the higher tip.
+func TestPublicPeersTipTakesNoDialledPeersSay(t *testing.T) {
+	withFirstSync(t, func(f *firstSync) {
+		f.serve("best", f.fill(f.chain("best", 10, 1), "best", 90, 2), pace{header: 20 * time.Second, prompt: 5})
+		f.serve("stray", f.fill(f.chain("best", 10, 1), "stray", 140, 1), pace{})
+		f.start("best")
+		f.pass(50 * time.Second)
+		assert.LessOrEqual(t, int(f.tip(f.ours).BlockNo), 10+syncK, "no block of the fork is final")
+	})
+}
+
 // The first K blocks of the stray's chain bring the node within K blocks of both tips.
 func TestCatchUpLastsUntilNoRivalIsAwaited(t *testing.T) {
 	withFirstSync(t, func(f *firstSync) {
