@@ -45,6 +45,8 @@ func TestBrowserOnAPhone(t *testing.T) {
 	}
 	sendFromTheEdge()
 	p.shows("#sent", "succeeded in block")
+	p.MustEval(`async () => { (await import("./overview/samples.js")).samples.at(-1).throughput = 1; }`) // a late poll may miss it
+	p.shows("#plots h2", "Throughput")                                                                   // two more plots come above the form
 	p.isInView("#sent .payment")
 	sendFromTheEdge()
 	p.isInView("#question")
