@@ -53,7 +53,9 @@ type diagnosis struct {
 	isolated bool
 
 	caughtUp bool          // with a block that is newer than the start
+	grown    bool          // since the start, or since it was last caught up
 	activity uint64        // of the engine, when the node caught up
+	atBlock  uint64        // the same, when progress last moved
 	passive  time.Duration // since then, for as long as the engine has done nothing
 
 	status     host.Status
@@ -155,10 +157,22 @@ func (d *diagnoser) advance(tx *stm.Tx, now time.Duration) diagnosis {
 	if moved || d.view.untilGenesis(tx) > 0 {
 		next.still = 0
 	}
-	if d.checkBehind(tx, next).Kind != "" {
+	behind := d.checkBehind(tx, next).Kind != ""
+	if behind {
 		next.caughtUp = false
-	} else if moved && !next.caughtUp && (d.surveyor.latest.Get(tx).done || !d.needsPeers(tx)) {
-		next.caughtUp, next.activity, next.passive = true, activityOf(d.engineStatus(tx)), 0
+	}
+	if moved {
+		next.atBlock = activityOf(d.engineStatus(tx))
+	}
+	if moved && !next.caughtUp {
+		next.grown, next.activity, next.passive = true, next.atBlock, 0
+		if next.progress.BlockNo == d.last.progress.BlockNo+1 { // work on the newest block counts, though it is done by now
+			next.activity = d.last.atBlock
+		}
+	}
+	// The peers may confirm a block only after it has come, and on a quiet chain no other one follows.
+	if next.grown && !behind && (d.surveyor.latest.Get(tx).done || !d.needsPeers(tx)) {
+		next.caughtUp, next.grown = true, false
 	}
 	return next
 }

@@ -284,3 +284,19 @@ func TestShortTrustPeriodOfOneValidatorCausesNoTimeout(t *testing.T) {
 		c.Positive(c.Height(0))
 	})
 }
+
+// The only new block may arrive before the peers have said where their chains end.
+func TestNodeThatCatchesUpAtOnceOnAQuietChainIsReady(t *testing.T) {
+	simulateNamed(t, "raft", func(c *cluster) {
+		n := newHonestNetwork(c, honestSettings{K: 16, Slot: time.Second, Period: time.Minute, Idle: time.Hour}, env.Rand(c.Ctx))
+		n.Start(n.All()...)
+		n.requireHealth()
+		for range 8 {
+			n.Stop(n.fullNode)
+			n.pay(n.Except(n.fullNode)...)
+			n.Start(n.fullNode)
+			n.Reach(n.Height(0), n.fullNode)
+			n.requireReady(n.fullNode)
+		}
+	})
+}
