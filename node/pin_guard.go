@@ -35,7 +35,8 @@ type pinGuard struct {
 	pruning      *pruning
 	certificates certificateStore
 
-	unmet bool // belongs to open, and then to run
+	unmet     bool                // belongs to open, and then to run
+	lateStart stm.Var[chain.Slot] // see lateStartKey; 0 if there is none
 }
 
 // open must be called before any task of the node runs.
@@ -50,6 +51,9 @@ func (g *pinGuard) open(ctx context.Context) error {
 		met = assumed[:]
 		err = g.record(ctx, assumed, metPinKey)
 	}
+	if err == nil {
+		err = g.noteLateStart(ctx)
+	}
 	checkable := g.cfg.JoinBlock != chain.Hash{} || g.cfg.JoinValidators != chain.Hash{} && g.cfg.Engine.Finality != nil
 	g.unmet = g.cfg.JoinBlockFrom != nil || checkable && !bytes.Equal(met, pin[:])
 	away, _ := stm.Query(ctx, g.wasAway) // never waits
@@ -61,13 +65,6 @@ func (g *pinGuard) open(ctx context.Context) error {
 		g.view.pin.lacksPin.Store(ctx, true)
 	}
 	return err
-}
-
-// wasAway reports whether the tip is older than the trust period. Only that closes the gate, because the final
-// block may be much older on a node that keeps up. A snapshot goes by expired: the final block's validators verify it.
-func (g *pinGuard) wasAway(tx *stm.Tx) bool {
-	tip := g.cfg.Genesis.SlotStart(g.view.Tip(tx).Point.Slot)
-	return g.cfg.hasTrustPeriod() && env.Time(tx).Sub(tip) > g.cfg.CatchUp.TrustPeriod
 }
 
 func (g *pinGuard) late(tx *stm.Tx) bool { return g.cfg.mayNeedPin() && g.wasAway(tx) }
@@ -168,6 +165,9 @@ func (g *pinGuard) enforce(ctx context.Context) error {
 		return nil
 	}
 	if err != nil && !errors.Is(err, errPinMet) {
+		return err
+	}
+	if err := g.forgetLateStart(ctx); err != nil {
 		return err
 	}
 	g.unmet = false

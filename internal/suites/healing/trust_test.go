@@ -108,3 +108,32 @@ func TestLateNetworkStartsAgain(t *testing.T) {
 		}
 	}
 }
+
+// A late validator warns, and its operator answers with a pin. Its tip is new by then, but proves nothing.
+func TestNewTipDoesNotFreeALateNodeFromItsPin(t *testing.T) {
+	simulateNamed(t, "praos", func(c *cluster) {
+		n := newHonestNetwork(c, honestSettings{K: 40, Slot: time.Second, Period: 30 * time.Second, EpochSlots: 5000}, env.Rand(c.Ctx))
+		validators := n.Except(n.fullNode)
+		n.Start(validators...)
+		n.Reach(4, validators...)
+		height := n.Height(0)
+		n.Stop(validators...)
+		n.Sleep(2 * n.Period)
+		n.Start(validators...)
+		n.Reach(height+3, validators...)
+
+		restartWithPin := func(pin chain.Hash) {
+			n.Stop(0)
+			n.adjust = func(_ int, cfg *config) { cfg.JoinBlock = pin }
+			n.Start(0)
+			n.Reach(0, 0)
+		}
+		restartWithPin(chain.HashOf([]byte("a block of another history")))
+		n.condition(0, health.Behind, "lead to its pin")
+
+		restartWithPin(n.settledTip(validators[1:]).Point.Hash)
+		n.requireReady(0)
+		restartWithPin(chain.HashOf([]byte("a block that is rolled back"))) // the node is no longer late
+		n.requireReady(0)
+	})
+}
