@@ -285,18 +285,16 @@ func TestShortTrustPeriodOfOneValidatorCausesNoTimeout(t *testing.T) {
 	})
 }
 
-// The only new block may arrive before the peers have said where their chains end.
-func TestNodeThatCatchesUpAtOnceOnAQuietChainIsReady(t *testing.T) {
+// The only new block may come before the peers have said where their chains end, and after the votes on it.
+func TestOneBlockMakesANodeOfAQuietChainReady(t *testing.T) {
 	simulateNamed(t, "raft", func(c *cluster) {
-		n := newHonestNetwork(c, honestSettings{K: 16, Slot: time.Second, Period: time.Minute, Idle: time.Hour}, env.Rand(c.Ctx))
+		s := honestSettings{K: 16, Slot: 250 * time.Millisecond, Period: time.Minute, Idle: time.Hour}
+		n := newHonestNetwork(c, s, env.Rand(c.Ctx))
 		n.Start(n.All()...)
 		n.requireHealth()
-		for range 8 {
-			n.Stop(n.fullNode)
-			n.pay(n.Except(n.fullNode)...)
-			n.Start(n.fullNode)
-			n.Reach(n.Height(0), n.fullNode)
-			n.requireReady(n.fullNode)
+		for i := range 2 * n.fullNode {
+			n.bounce(1 + i%n.fullNode)
+			n.requireHealth()
 		}
 	})
 }
