@@ -116,5 +116,6 @@ func TestAPublicDashboardOnlyReads(t *testing.T) {
 		d.ServeHTTP(w, httptest.NewRequest(request[0], request[1], nil)) // as if from another machine
 		require.Equal(t, status, w.Code, request)
 		require.Equal(t, policy, w.Header().Get("Content-Security-Policy"))
+		require.Equal(t, "strict-origin", w.Header().Get("Referrer-Policy"))
 	}
 }
