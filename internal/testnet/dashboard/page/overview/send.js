@@ -4,6 +4,7 @@
 /** @import { Key } from "../synod.js" */
 import { find, ifAbsent, post, Refusal, sleep } from "../lib/api.js";
 import { connect, fromHex, SynodError, toHex } from "../synod.js";
+import { journal } from "./journal.js";
 import { findMistypedRecipient } from "./recipients.js";
 
 /** @typedef {Omit<TxStatus, "block"> & {block?: {height: number}}} Progress */
@@ -39,7 +40,7 @@ const remoteKey = ({ name, address }) => ({
 
 /** Sends to a kvledger chain, and returns once the block is final. @type {typeof send} */
 async function sendWithModule({ id, through, from, action, args, fee }, { signal, onStatus }) {
-  const client = await connect(`api/node/${through}`, { journal: sessionStorage });
+  const client = await connect(`api/node/${through}`, { journal });
   const { hash, height, receipt } = await client.send(remoteKey(from), action, args, { id, fee, onStatus, signal }).catch((error) => {
     const code = error instanceof SynodError && error.code;
     if (code === "failed") return error.outcome;

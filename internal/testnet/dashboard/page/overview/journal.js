@@ -1,0 +1,23 @@
+// Where the client module keeps what it has signed.
+
+/** @import { Journal } from "../synod.js" */
+
+/**
+ * A duplicated tab gets a copy of the tab's storage, and goes on with the same orders. So all tabs share the
+ * entry of an order, or each would pay it with a nonce of its own. What is known of an account's nonces stays
+ * in the tab, since it is wrong once the network has been reset.
+ * @param {string} name
+ */
+const storageOf = (name) => (name.includes("/id/") ? localStorage : sessionStorage);
+
+/** v0.9.0 has kept the entries of orders in the tab too. @type {Journal} */
+export const journal = {
+  getItem: (name) => storageOf(name).getItem(name) ?? sessionStorage.getItem(name),
+  setItem(name, value) {
+    storageOf(name).setItem(name, value);
+  },
+  removeItem(name) {
+    localStorage.removeItem(name);
+    sessionStorage.removeItem(name);
+  },
+};
