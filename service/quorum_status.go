@@ -14,6 +14,9 @@ import (
 // own as the voters, which the caller would give to its next client. It does not wait for a quorum, because an
 // operator needs the status most when there is none.
 func (q *quorumRemote) askStatus(ctx context.Context, request wire.Request) (wire.Response, error) {
+	if q.faulty == 0 { // one view suffices, and the quickest could be that of a member which has been removed
+		return q.remote.attempt(ctx, request)
+	}
 	p := q.begin(ctx, request)
 	defer set(ctx, p.over, true)
 	claims, detail := map[string]int{}, ""

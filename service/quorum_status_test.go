@@ -89,3 +89,20 @@ func TestQuorumClientAdministersALogWithABareMajority(t *testing.T) {
 		}))
 	})
 }
+
+// With three members none may lie, and the quickest answer must not displace the caller's choice.
+func TestSmallQuorumClientAsksForTheStatusInOrder(t *testing.T) {
+	everyLog(t, func(w *world) {
+		members := w.cluster()
+		admin, _ := w.quorumClient(AdminAccess, members)
+		w.NoError(admin.ChangeMembers(w.ctx, MemberChange{Remove: []ID{members[2].id}}))
+		w.NoError(admin.ChangeMembers(w.ctx, MemberChange{Add: addressesOf(w.joiner(members[:2]...))}))
+		for _, m := range members[:2] { // so that the removed member, which has missed the addition, would answer first
+			w.NoError(w.net.Throttle(w.ctx, m.id, 100_000))
+		}
+		status, err := admin.FetchStatus(w.ctx)
+		w.NoError(err)
+		w.Equal(members[0].id, status.Self)
+		w.Len(status.Members, 3)
+	})
+}
