@@ -63,11 +63,12 @@ func TestStatusOfAQuorumClientNeedsNoQuorum(t *testing.T) {
 
 		client, _ := w.quorumClient(ReadAccess, members)
 		fetch := func(ctx context.Context) error { return second(client.FetchStatus(ctx)) }
-		for _, m := range members[2:] {
+		faulty, _ := replyQuorum(len(members))
+		for _, m := range members[faulty+1:] {
 			m.crash()
 		}
 		w.NoError(w.within(5*time.Second, fetch))
-		members[1].crash()
+		members[faulty].crash()
 		refuses(w.Assertions, w.within(5*time.Second, fetch), ErrUnavailable, "list only that one")
 	})
 }
