@@ -41,6 +41,11 @@ func drawSettings(r *rand.Rand, e catalog.Entry) honestSettings {
 		s.Idle = oneOf(r, 0, s.Period/8, 2*s.Period, 100*s.Period)
 	}
 	s.PinsURL = s.PinsURL || s.K == 1 // the peers' snapshots pass a hash after K blocks, which makes it too old
+
+	// Under a protocol that forks, a late node waits 10 s for its dead addresses, even with a pin. The manual
+	// asks for a URL if the peers prune the pinned block sooner.
+	history := time.Duration(s.K+s.Retain) * s.Slot
+	s.PinsURL = s.PinsURL || e.Traits.Forks && s.DeadAddresses > 0 && s.Retain > 0 && history < 10*time.Second
 	return s
 }
 
