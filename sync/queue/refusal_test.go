@@ -18,14 +18,12 @@ func TestMatchKeepsItsWritesOnlyForValuesThatItAccepts(t *testing.T) {
 						return err
 					}
 				}
-				only := func(wanted int) func(int) bool {
-					return func(v int) bool {
-						sum.Set(tx, sum.Get(tx)+v)
-						return v == wanted
-					}
+				addsAndMatches := func(v, wanted int) bool {
+					sum.Set(tx, sum.Get(tx)+v)
+					return v == wanted
 				}
-				q.Remove(tx, only(2))
-				_, err := q.TakeFirst(tx, only(4))
+				q.Remove(tx, func(v int) bool { return addsAndMatches(v, 2) })
+				_, err := q.TakeFirst(tx, func(v int) bool { return addsAndMatches(v, 4) })
 				return err
 			}))
 			require.Equal(t, 2+4, sum.Load(t.Context()))
