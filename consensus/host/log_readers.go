@@ -32,6 +32,9 @@ type snapshotReader struct {
 	size          uint64 // of its snapshot, which may be gone before it has the log
 }
 
+// lag returns how many entries the member lacked at the last tick.
+func (r snapshotReader) lag() uint64 { return r.target - min(r.target, r.match) }
+
 func (s *snapshotReaders) serves(tx *stm.Tx, p rule.Peer) bool {
 	return slices.ContainsFunc(s.list.Get(tx), func(r snapshotReader) bool { return r.peer == p })
 }
@@ -88,8 +91,10 @@ func (s *snapshotReaders) review(tx *stm.Tx) {
 		if match > r.match {
 			r.active = now
 		}
-		caughtUp := match >= r.target
+		// A member that still gains on the log may lack a tick's entries, which is more than Trailing keeps under load.
+		reached, lagBefore := match >= r.target, r.lag()
 		r.match, r.target = match, s.core.Applied.Get(tx)
+		caughtUp := reached && (r.lag() == 0 || r.lag() >= lagBefore)
 		if !caughtUp && s.membership.roster(tx).ID(r.peer) != "" && now.Sub(r.active) < catchUpTimeouts*s.config.Pace.First+r.active.Sub(r.began) {
 			readers = append(readers, r)
 		}
