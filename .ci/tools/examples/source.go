@@ -61,7 +61,24 @@ func load(dir, importPath string, code, tests []string) *source {
 	s.tests = files[len(code):]
 	config := types.Config{Importer: emptyImporter{}, Error: func(error) {}}
 	s.pkg, _ = config.Check(importPath, s.fset, files, &types.Info{Uses: s.uses}) // every imported name is an error
+	s.resolveQualifiers()
 	return s
+}
+
+// resolveQualifiers finds the packages that are named only in the type arguments of an imported type.
+// The checker passes over those, since it does not know that type.
+func (s *source) resolveQualifiers() {
+	for _, file := range s.tests {
+		for node := range ast.Preorder(file) {
+			selector, ok := node.(*ast.SelectorExpr)
+			if !ok {
+				continue
+			}
+			if id, ok := selector.X.(*ast.Ident); ok && s.uses[id] == nil {
+				_, s.uses[id] = s.pkg.Scope().Innermost(id.Pos()).LookupParent(id.Name, id.Pos())
+			}
+		}
+	}
 }
 
 func (s *source) examples() []*doc.Example { return doc.Examples(s.tests...) }
