@@ -13,6 +13,7 @@ import (
 // DB is an open store. It implements [store.Store].
 type DB struct {
 	impl databaseMethods
+	//lint:ignore U1000 package ownguard reaches it through a promoted method
 	guardMark
 }
 
