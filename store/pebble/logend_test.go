@@ -127,7 +127,7 @@ func TestZerosAtTheEndOfABlock(t *testing.T) {
 func TestAnOldOrTornRecordRefusesNoStore(t *testing.T) {
 	s := newLastSync(t, strings.Repeat("v", 100))
 	earlier := s.before[logEndName]
-	records := []string{"", string(logEnd{}.encode()), strings.Repeat("f", len(earlier)), strings.Repeat("\x00", len(earlier))}
+	records := []string{"", string(logEnd{}.encode(new(logEndText))), strings.Repeat("f", len(earlier)), strings.Repeat("\x00", len(earlier))}
 	records = append(records, "1"+earlier[1:]) // a later log, but for the checksum
 	for at := range len(earlier) {
 		records = append(records, s.recorded[:at], s.recorded[:at]+earlier[at:], earlier[:at]+s.recorded[at:])
@@ -164,7 +164,7 @@ func TestARecordOfALaterLogIsCorruption(t *testing.T) {
 	closed, _ := filled(t)
 	for _, content := range []map[string]string{files(t, closed), crashedAfter(t, 3, 0)} {
 		later := slices.Max(logsOf(content)) + 3
-		content[logEndName] = string(logEnd{later, 100}.encode())
+		content[logEndName] = string(logEnd{later, 100}.encode(new(logEndText)))
 		err := with(home, Config{fs: restored(t, content)}, nothing)
 		require.ErrorIs(t, err, ErrCorrupt)
 		require.ErrorContains(t, err, fmt.Sprintf("%06d.wal is missing", later))
@@ -173,7 +173,7 @@ func TestARecordOfALaterLogIsCorruption(t *testing.T) {
 
 func TestPortableEndOfTheLog(t *testing.T) {
 	require.Equal(t, "SYNOD.end", logEndName)
-	require.Equal(t, "0000000000000005 0000000000001000 39bf6098\n", string(logEnd{5, 4096}.encode()))
+	require.Equal(t, "0000000000000005 0000000000001000 39bf6098\n", string(logEnd{5, 4096}.encode(new(logEndText))))
 }
 
 // tear returns a log in which a power cut has kept the byte at an offset from the disk. It may change log.
