@@ -81,3 +81,11 @@ func (t *Timer) stopIn(ctx context.Context) bool {
 func WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	return seam.WithTimeout(ctx, d)
 }
+
+// WithDeadline is like [WithTimeout], with an instant of the world's time in place of a duration.
+func WithDeadline(ctx context.Context, at time.Time) (context.Context, context.CancelFunc) {
+	if seam.From(ctx) == nil {
+		return context.WithDeadline(ctx, at)
+	}
+	return WithTimeout(ctx, at.Sub(Now(ctx)))
+}

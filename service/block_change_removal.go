@@ -16,11 +16,12 @@ func (ap *approver) announceRemoval(ctx context.Context, c *parsedChange) (end f
 	if len(c.Remove) == 0 {
 		return func() {}
 	}
-	update(ctx, func(tx *stm.Tx) { ap.removals.Set(tx, append(slices.Clip(ap.removals.Get(tx)), c)) })
+	stm.Commit(ctx, func(tx *stm.Tx) { ap.removals.Set(tx, append(slices.Clip(ap.removals.Get(tx)), c)) })
 	return func() {
-		update(ctx, func(tx *stm.Tx) {
+		stm.Commit(ctx, func(tx *stm.Tx) {
 			ap.removals.Set(tx, slices.DeleteFunc(slices.Clone(ap.removals.Get(tx)), func(other *parsedChange) bool { return other == c }))
 		})
+
 	}
 }
 

@@ -117,8 +117,8 @@ func (r *foundingRun) startAndWrite(ctx context.Context, m *testMember) (count i
 // watch fails if a replica ever reports more than that it waits for the others.
 func (r *foundingRun) watch(ctx context.Context, replica *Replica[increment, counted]) error {
 	refusals := []health.Kind{health.WrongGenesis, health.Halted, health.WrongClock, notMemberKind, divergedKind, restoredCopyKind}
-	for env.Sleep(ctx, r.plan.timeout/2) == nil && !errors.Is(peek(ctx, replica.Err), ErrStopped) {
-		for _, c := range peek(ctx, replica.Status).Conditions {
+	for env.Sleep(ctx, r.plan.timeout/2) == nil && !errors.Is(stm.Peek(ctx, replica.Err), ErrStopped) {
+		for _, c := range stm.Peek(ctx, replica.Status).Conditions {
 			if slices.Contains(refusals, c.Kind) {
 				return fmt.Errorf("%s reports %w", replica.Node().ID(), c)
 			}
@@ -163,8 +163,8 @@ func (r *foundingRun) expectOneCluster(running []*testMember) {
 			return !unreachable && !unready && s.Format == newestFormat && !m.components().identity.get(tx).Unconfirmed
 		}
 		r.NoError(awaitFor(r.ctx, foundingTimeouts*r.plan.timeout, settled))
-		r.True(peek(r.ctx, settled), "%+v", m.status())
-		r.Len(votersOf(peek(r.ctx, m.Members)), len(running))
+		r.True(stm.Peek(r.ctx, settled), "%+v", m.status())
+		r.Len(votersOf(stm.Peek(r.ctx, m.Members)), len(running))
 	}
 	r.Empty(r.violations)
 }

@@ -17,7 +17,7 @@ import (
 func (w *world) laggard(members []*testMember) *testMember {
 	m := w.newMember()
 	m.config.Peers, m.config.Join = addressesOf(members...), true
-	m.onApply = func(ctx context.Context) { _ = await(ctx, func(*stm.Tx) bool { return false }) }
+	m.onApply = func(ctx context.Context) { _ = stm.Await(ctx, func(*stm.Tx) bool { return false }) }
 	w.NoError(m.start())
 	return m
 }
@@ -79,7 +79,7 @@ func TestOnlyAValidRemovalEndsTheWait(t *testing.T) {
 		w.Error(w.within(2*time.Second, func(ctx context.Context) error {
 			return remover.ChangeMembers(ctx, MemberChange{Remove: []ID{slow.id, "nobody"}})
 		}))
-		w.False(peek(w.ctx, func(tx *stm.Tx) bool { _, _, done := addition.Poll(tx); return done }))
+		w.False(stm.Peek(w.ctx, func(tx *stm.Tx) bool { _, _, done := addition.Poll(tx); return done }))
 		w.expectRemovalToWin(members, remover, slow.id, addition)
 	})
 }

@@ -129,7 +129,7 @@ func TestLoadThatHasSucceededIsInNoCycle(t *testing.T) {
 				if err := env.Sleep(ctx, time.Minute); err != nil {
 					return 0, err
 				}
-				commit(ctx, func(tx *stm.Tx) { c.Forget(tx, 1) })
+				stm.Commit(ctx, func(tx *stm.Tx) { c.Forget(tx, 1) })
 				return c.Get(ctx, 1, loadFor(0, 1))
 			}
 			_, err := c.Get(ctx, 1, func(loading context.Context) (int, error) {

@@ -69,6 +69,9 @@ func (p *Promise[T]) Await(tx *stm.Tx) (T, error) {
 	return stm.Select[T](tx) // no alternative: retries, without a panic
 }
 
+// Wait is Await as a transaction of its own. It also fails if ctx ends first.
+func (p *Promise[T]) Wait(ctx context.Context) (T, error) { return stm.Atomically(ctx, p.Await) }
+
 // Outcome is Await without waiting: done is false as long as Await would wait.
 func (p *Promise[T]) Outcome(tx *stm.Tx) (v T, err error, done bool) {
 	if o := p.outcome.Get(tx); o != nil {

@@ -115,7 +115,7 @@ func refusalOf(group chain.Hash) chain.Hash {
 
 // noteRefusal records whether a peer has refused the last session that we have opened.
 func (t *Transport) noteRefusal(ctx context.Context, peer p2p.PeerID, refused bool) {
-	update(ctx, func(tx *stm.Tx) {
+	stm.Commit(ctx, func(tx *stm.Tx) {
 		peers := t.refusers.Get(tx)
 		switch i, known := slices.BinarySearch(peers, peer); {
 		case refused && !known:
@@ -124,6 +124,7 @@ func (t *Transport) noteRefusal(ctx context.Context, peer p2p.PeerID, refused bo
 			t.refusers.Set(tx, slices.Delete(slices.Clone(peers), i, i+1))
 		}
 	})
+
 }
 
 // Refusers returns the connected peers that answer with [ErrRefused], among those that are configured or members.
