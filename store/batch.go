@@ -73,6 +73,19 @@ func (b *Batch) fits(key []byte, valueBytes int) bool {
 	return false
 }
 
+// storedKeyBytesMax bounds a key together with the prefixes that Under has given it.
+const storedKeyBytesMax = KeyBytesMax + PrefixBytesMax
+
+// addStored adds an operation whose key may have prefixes, and keeps its key and value. The caller bounds the batch's size.
+func (b *Batch) addStored(op Op) {
+	if len(op.Key) > storedKeyBytesMax {
+		b.err = fmt.Errorf("%w: key of %d bytes with its prefixes, limit is %d", ErrLimit, len(op.Key), storedKeyBytesMax)
+		return
+	}
+	b.ops = append(b.ops, op)
+	b.size += opBytes + len(op.Key) + len(op.Value)
+}
+
 // Len is the number of operations.
 func (b *Batch) Len() int { return len(b.ops) }
 

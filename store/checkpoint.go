@@ -131,9 +131,10 @@ func (in *entryReader) next() (Entry, error) {
 		return Entry{}, err
 	}
 	key, value := binary.BigEndian.Uint32(head), binary.BigEndian.Uint32(head[4:])
-	if key > KeyBytesMax || value > BatchBytesMax-opBytes-key {
+	const entryBytesMax = BatchBytesMax - opBytes + PrefixBytesMax
+	if key > storedKeyBytesMax || value > entryBytesMax-key {
 		return Entry{}, fmt.Errorf("%w: key of %d bytes and value of %d at offset %d, limits are %d and %d together",
-			ErrCheckpointCorrupt, key, value, in.offset, KeyBytesMax, BatchBytesMax-opBytes)
+			ErrCheckpointCorrupt, key, value, in.offset, storedKeyBytesMax, entryBytesMax)
 	}
 	body, err := in.read(int(key + value))
 	if err != nil {

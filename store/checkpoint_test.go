@@ -99,10 +99,10 @@ func FuzzCheckpoint(f *testing.F) {
 func TestCheckpointOfAnotherVersionOrBeyondTheLimitsIsNamed(t *testing.T) {
 	_, err := store.VerifyCheckpoint(t.Context(), strings.NewReader("synod checkpoint 2\n"))
 	require.ErrorIs(t, err, store.ErrCheckpointFormat)
-	longKey := binary.BigEndian.AppendUint64([]byte("synod checkpoint 1\n"), (store.KeyBytesMax+1)<<32)
+	longKey := binary.BigEndian.AppendUint64([]byte("synod checkpoint 1\n"), (store.PrefixBytesMax+store.KeyBytesMax+1)<<32)
 	_, err = store.VerifyCheckpoint(t.Context(), bytes.NewReader(longKey))
 	require.ErrorIs(t, err, store.ErrCheckpointCorrupt)
-	require.ErrorContains(t, err, "key of 1025 bytes")
+	require.ErrorContains(t, err, "key of 1281 bytes")
 }
 
 func TestMarkOfARestoreSurvivesAPowerLoss(t *testing.T) {

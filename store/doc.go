@@ -26,6 +26,17 @@
 // tickets, and every later call, report an error that wraps [ErrFailed] and the cause. Whether the last batches are on disk is then open, but
 // what is there is a prefix as above. A new Open decides.
 //
+// # Several modules in one store
+//
+// Modules of different kinds, such as a pool and a chain, use different keys, and can share a store. Two of one kind
+// would overwrite each other's keys. Give each of them a part of the store with [Under]:
+//
+//	orders := store.Under(st, "orders/")
+//
+// A module fails at its start if a running module uses the same keys. That check compares the Store values that the two
+// modules were given, and follows Under. The check does not look inside a program's own wrapper, so wrap a store once and
+// pass the result to all modules.
+//
 // # Checkpoints
 //
 // [WriteCheckpoint] streams a snapshot of a store that is in use, [VerifyCheckpoint] checks one, and

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // Errors of [Restore] and [CheckRestored].
@@ -98,7 +99,13 @@ func AcceptRestored(ctx context.Context, st Store) error {
 	}
 	w := &bulkWriter{store: st, batch: new(Batch)}
 	w.batch.Delete([]byte(restoredKey))
-	return w.flush(ctx, Durable)
+	if err := w.flush(ctx, Durable); err != nil {
+		return err
+	}
+	if err := CheckRestored(st); err != nil {
+		return fmt.Errorf("store: the mark is on the store that was given to Under, so accept that store: %w", err)
+	}
+	return nil
 }
 
 // bulkWriter splits any number of operations into batches.
@@ -114,12 +121,8 @@ func (w *bulkWriter) add(ctx context.Context, op Op) error {
 			return err
 		}
 	}
-	switch {
-	case string(op.Key) == restoredKey:
-	case op.Delete:
-		w.batch.Delete(op.Key)
-	default:
-		w.batch.Put(op.Key, op.Value)
+	if string(op.Key) != restoredKey {
+		w.batch.addStored(Op{Key: slices.Clone(op.Key), Value: slices.Clone(op.Value), Delete: op.Delete})
 	}
 	return nil
 }

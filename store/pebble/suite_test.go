@@ -62,3 +62,16 @@ func TestCancelledScope(t *testing.T) {
 		return nil
 	}))
 }
+
+// A part's Close must finish its queued batches, although the store beneath stays open.
+func TestSuiteUnderAPrefix(t *testing.T) {
+	require.NoError(t, with(t.TempDir(), Config{}, func(ctx context.Context, db *DB) error {
+		for _, c := range storetest.Checks() {
+			c.Run(ctx, t, func(testing.TB) func() store.Store {
+				return func() store.Store { return store.Under(db, c.Name+"/") }
+			})
+		}
+		require.Equal(t, db.Dir(), store.Under(db, "a/").(interface{ Dir() string }).Dir())
+		return nil
+	}))
+}
