@@ -40,10 +40,7 @@ func TestAcknowledgedStepsSurviveAPowerLoss(t *testing.T) {
 			c, err := Open(ctx, s, cfg)
 			require.NoError(t, err)
 			add(t, ctx, c, blocks[2:17]...)
-			return stm.Do(ctx, func(tx *stm.Tx) error {
-				tx.Check(c.Snapshot(tx).BlockNo == 12)
-				return nil
-			})
+			return stm.Await(ctx, func(tx *stm.Tx) bool { return c.Snapshot(tx).BlockNo == 12 })
 		}))
 		requireSynced(17, 12)
 		cfg.Durability = store.Visible // applies to moves alone

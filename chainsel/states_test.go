@@ -28,10 +28,7 @@ func savingEachBlock() Config[tallied] {
 func addAndSave(t *testing.T, ctx context.Context, c *Chain[tallied], blocks []chain.Block) {
 	for _, b := range blocks {
 		add(t, ctx, c, b)
-		require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
-			tx.Check(c.Snapshot(tx) == b.Header.Tip())
-			return nil
-		}))
+		require.NoError(t, stm.Await(ctx, func(tx *stm.Tx) bool { return c.Snapshot(tx) == b.Header.Tip() }))
 	}
 }
 

@@ -28,9 +28,8 @@ func TestClockStepHidesNoEarlierWake(t *testing.T) {
 				timeout := env.Now(ctx).Add(c.timeout)
 				machine.StepClock(c.step)
 				slot := env.Now(ctx).Round(0).Add(c.slot)
-				return stm.Do(ctx, func(tx *stm.Tx) error {
-					tx.Check(env.Reached(tx, slot) || env.Reached(tx, timeout))
-					return nil
+				return stm.Await(ctx, func(tx *stm.Tx) bool {
+					return env.Reached(tx, slot) || env.Reached(tx, timeout)
 				})
 			})
 			return errors.Join(err, machine.Wait(ctx))

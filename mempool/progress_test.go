@@ -253,10 +253,7 @@ func TestEntryReplacedDuringALongMoveIsInDoubt(t *testing.T) {
 				before := r.now.Load(ctx)
 				require.NoError(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 					s.Go("replace", func(ctx context.Context) error {
-						err := stm.Do(ctx, func(tx *stm.Tx) error {
-							tx.Check(r.now.Get(tx) != before)
-							return nil
-						})
+						err := stm.Await(ctx, func(tx *stm.Tx) bool { return r.now.Get(tx) != before })
 						_, _ = r.pool.Submit(ctx, dearer.raw()) // it is refused if the pool has moved already
 						return err
 					})

@@ -24,11 +24,10 @@ func (a *admission[S, X]) isReplacement(ctx context.Context, raw []byte) bool {
 	if a.p.describer == nil || a.item == nil && a.parse(raw, a.p.content.Load(ctx).tip) != nil {
 		return false
 	}
-	replaces, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // never waits
+	return stm.Peek(ctx, func(tx *stm.Tx) bool {
 		queued := a.p.rival(a.p.gaps.Get(tx), a.item)
 		return a.outbids(tx) || queued != nil && a.item.traits.Value >= takes(queued.traits.Value)
 	})
-	return replaces
 }
 
 // reserveFor is reserve for a transaction that may be a replacement. Only pending and queued entries can

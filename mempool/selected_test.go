@@ -22,7 +22,7 @@ import (
 func holdable(cfg *Config[*book, op]) *stm.Var[bool] {
 	held, read := stm.NewVar(false), cfg.Block
 	cfg.Block = func(ctx context.Context, at chain.Point) (chain.Block, error) {
-		if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(!held.Get(tx)); return nil }); err != nil {
+		if err := stm.Await(ctx, func(tx *stm.Tx) bool { return !held.Get(tx) }); err != nil {
 			return chain.Block{}, err
 		}
 		return read(ctx, at)

@@ -151,11 +151,11 @@ func (nc *networkClock) watchClock(ctx context.Context, peer p2p.PeerID) error {
 		if r, ok := nc.clocks.Load(ctx)[key]; ok && r.outdated(env.Now(ctx)) { // a jump may have ended the session
 			nc.beginGrace(ctx)
 		}
-		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { nc.clocks.Set(tx, without(nc.clocks.Get(tx), key)); return nil })
+		stm.Commit(ctx, func(tx *stm.Tx) { nc.clocks.Set(tx, without(nc.clocks.Get(tx), key)) })
 	}()
 	for {
 		if r, err := nc.readClock(ctx, peer); err == nil { // keepalive judges whether the peer lives
-			offset, _ := stm.Query(ctx, func(tx *stm.Tx) time.Duration {
+			offset := stm.Peek(ctx, func(tx *stm.Tx) time.Duration {
 				nc.clocks.Set(tx, with(nc.clocks.Get(tx), key, r))
 				return nc.ClockOffset(tx)
 			})

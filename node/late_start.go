@@ -34,7 +34,7 @@ func (g *pinGuard) noteLateStart(ctx context.Context) error {
 	if !g.cfg.rollsBack() { // the tip is final
 		return nil
 	}
-	if late, _ := stm.Query(ctx, g.tipExpired); late { // never waits
+	if stm.Peek(ctx, g.tipExpired) {
 		slot := g.cfg.Genesis.SlotAt(env.Now(ctx))
 		g.lateStart.Store(ctx, slot)
 		b := new(store.Batch)

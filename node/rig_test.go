@@ -225,9 +225,8 @@ func rigQuery[T any](r *rig, query func(*stm.Tx) T) T {
 }
 
 func (r *rig) note(ctx context.Context, e PeerEvent) {
-	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // never waits
+	stm.Commit(ctx, func(tx *stm.Tx) {
 		r.events.Set(tx, append(slices.Clip(r.events.Get(tx)), e))
-		return nil
 	})
 }
 

@@ -47,14 +47,14 @@ func TestCauseOfOneTaskStaysInItsScope(t *testing.T) {
 						return 0, registry.Run(ctx, func(whole context.Context, s *registry.Scope) error {
 							return start(whole, s, func(own context.Context) error {
 								err := never(own)
-								_ = stm.Do(own, func(tx *stm.Tx) error { stopping.Set(tx, true); return nil })
+								stm.Commit(own, func(tx *stm.Tx) { stopping.Set(tx, true) })
 								_ = never(whole)
 								return err
 							})
 						})
 					})
 					defer owner.Cancel(errBoom)
-					return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(stopping.Get(tx)); return nil })
+					return stm.Await(ctx, stopping.Get)
 				}))
 			})
 		})

@@ -165,7 +165,7 @@ func (r *faultyRun) check(ctx context.Context, pattern func(*faultyRun, context.
 		})
 		return nil
 	})
-	free, _ := stm.Query(ctx, r.limit.Free) // it does not wait
+	free := stm.Peek(ctx, r.limit.Free)
 	switch {
 	case free != permits || r.open != 0:
 		return fmt.Errorf("%d of %d permits are free, and %d things are open", free, permits, r.open)

@@ -123,10 +123,7 @@ func TestOrderedDaemonMayRepeatTheErrorOfATask(t *testing.T) {
 					return err
 				}))
 				s.Go("younger", func(ctx context.Context) error {
-					return stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error {
-						tx.Check(repeated.Get(tx))
-						return nil
-					})
+					return stm.Await(env.WithoutCancel(ctx), repeated.Get)
 				})
 				started.Store(ctx, true)
 				if failure == nil {

@@ -44,10 +44,7 @@ func TestDumpNamesEachWaitOnce(t *testing.T) {
 		require.NoError(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			a, b := stm.NewVar(false), stm.NewVar(false)
 			task := registry.Fork(s, "fork", func(ctx context.Context) (int, error) {
-				return 0, stm.Do(ctx, func(tx *stm.Tx) error {
-					tx.Check(a.Get(tx) || b.Get(tx))
-					return nil
-				})
+				return 0, stm.Await(ctx, func(tx *stm.Tx) bool { return a.Get(tx) || b.Get(tx) })
 			})
 			wait := func(ctx context.Context, _ func()) error {
 				_, err := task.Wait(ctx)

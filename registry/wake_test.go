@@ -25,7 +25,7 @@ func waitOften(t *testing.T, ctx context.Context) {
 }
 
 func setInt(v *stm.Var[int], n int) {
-	_ = stm.Do(context.Background(), func(tx *stm.Tx) error { v.Set(tx, n); return nil }) // never waits
+	stm.Commit(context.Background(), func(tx *stm.Tx) { v.Set(tx, n) })
 }
 
 func awaitInt(ctx context.Context, v *stm.Var[int], n int) error {

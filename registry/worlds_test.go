@@ -188,10 +188,7 @@ func waitForAStore(ctx context.Context, after time.Duration) error {
 			defer done.Store(ctx, true)
 			return env.Sleep(ctx, after)
 		})
-		return stm.Do(ctx, func(tx *stm.Tx) error {
-			tx.Check(isDone.Holds(tx))
-			return nil
-		})
+		return stm.Await(ctx, func(tx *stm.Tx) bool { return isDone.Holds(tx) })
 	})
 }
 

@@ -23,7 +23,7 @@ func (db *DB) write(ctx context.Context, f func() error) error {
 		return &StorageError{"waiting to write", err}
 	}
 	defer func() { // also after a cancellation, or no writer would ever get the lock again
-		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { db.writing.Set(tx, false); return nil })
+		stm.Commit(ctx, func(tx *stm.Tx) { db.writing.Set(tx, false) })
 	}()
 	if !db.clean {
 		if err := db.repair(ctx); err != nil {

@@ -120,7 +120,7 @@ func (v *vault) Sign(ctx context.Context, d sign.Domain, content []byte) (sign.S
 
 // await waits for two more blocks, or with failing for the signer's condition, which it returns.
 func await(ctx context.Context, n *wordNode, failing bool) (health.Condition, error) {
-	before, _ := stm.Query(ctx, n.Tip)
+	before := stm.Peek(ctx, n.Tip)
 	return stm.Query(ctx, func(tx *stm.Tx) health.Condition {
 		c, listed := n.Health().Get(tx, health.Signer)
 		tx.Check((listed && !c.Warning) == failing && (failing || n.Tip(tx).BlockNo >= before.BlockNo+2))

@@ -169,7 +169,7 @@ func TestSignerThatRefusesOnlyVotesShowsInHealth(t *testing.T) {
 		return solo(ctx, sign.ExternalKey(p.key.Public(), p), node.Config[string, string]{}, func(ctx context.Context, n *wordNode) error {
 			for _, want := range []string{"not allowed", "^$"} {
 				_ = env.Sleep(ctx, 7*time.Second)
-				cause, _ := stm.Query(ctx, func(tx *stm.Tx) string { c, _ := n.Health().Get(tx, health.Signer); return c.Cause })
+				cause := stm.Peek(ctx, func(tx *stm.Tx) string { c, _ := n.Health().Get(tx, health.Signer); return c.Cause })
 				assert.Regexp(t, want, cause)
 				p.refused = ""
 			}

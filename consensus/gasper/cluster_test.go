@@ -89,8 +89,7 @@ func TestLeakRestoresFinality(t *testing.T) {
 			return errors.Join(n.SetLink(ctx, 0, 2, up), n.SetLink(ctx, 2, 0, up), n.SetLink(ctx, 1, 2, up), n.SetLink(ctx, 2, 1, up))
 		}
 		status := func(node int) host.Status {
-			s, _ := stm.Query(ctx, func(tx *stm.Tx) host.Status { return n.Replica(tx, node).Status(tx) })
-			return s
+			return stm.Peek(ctx, func(tx *stm.Tx) host.Status { return n.Replica(tx, node).Status(tx) })
 		}
 		assert.NoError(t, errors.Join(link(false), env.Sleep(ctx, 50*time.Second)))
 		assert.Zero(t, status(0).Height)

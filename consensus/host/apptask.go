@@ -52,9 +52,7 @@ func (a *appTask) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := setVar(ctx, a.result, result); err != nil {
-			return err
-		}
+		a.result.Store(ctx, result)
 	}
 }
 

@@ -178,7 +178,8 @@ func (c *decider) learnNext(ctx context.Context, in inbox.Input) error {
 func (c *decider) refuseDecision(ctx context.Context, in inbox.Input, violation error) error {
 	if in.Refusal != nil {
 		c.report.refused(violation)
-		return setVar(ctx, in.Refusal, violation)
+		in.Refusal.Store(ctx, violation)
+		return nil
 	}
 	c.report.blame(ctx, in.Peer, violation)
 	return nil

@@ -21,7 +21,8 @@ func (r *replica) Decision(ctx context.Context, height uint64) ([]byte, error) {
 	}
 	raw, err := r.stored.Read(ctx, height)
 	if errors.Is(err, store.ErrFailed) { // Run may have nothing to write until the peer that asks has caught up
-		return nil, errors.Join(err, setVar(ctx, r.gossip.failed, err))
+		r.gossip.failed.Store(ctx, err)
+		return nil, err
 	}
 	if !errors.Is(err, store.ErrNotFound) {
 		return raw, err

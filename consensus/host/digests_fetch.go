@@ -85,8 +85,9 @@ func (x *digestExchange) fetch(ctx context.Context, ask AskSnapshot) error {
 		offer, weight := x.offers.Verify(members, raw)
 		offered.Add(offer, weight, 0)
 		known = extendDigests(known, offered, x.witness(members.Total()))
-		if err := setVar(ctx, x.fetched, known); err != nil || known.Complete() || !x.wanted.Load(ctx) {
-			return err
+		x.fetched.Store(ctx, known)
+		if known.Complete() || !x.wanted.Load(ctx) {
+			return nil
 		}
 	}
 	return nil

@@ -7,7 +7,6 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/internal/logcore"
-	"github.com/synodkit/synod/consensus/internal/loop"
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
@@ -89,7 +88,8 @@ func (ms *logMembership) publish(tx *stm.Tx, id *roster.Identity) roster.Roster 
 
 // publishNonces replaces the identity by one with the same roster.
 func (ms *logMembership) publishNonces(ctx context.Context, id *roster.Identity) error {
-	return loop.Set(ctx, ms.identity, id)
+	ms.identity.Store(ctx, id)
+	return nil
 }
 
 // farewell keeps the sessions with a removed member for a moment, so that it learns of its removal.

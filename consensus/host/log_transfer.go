@@ -51,14 +51,16 @@ func (f *logFetcher) fetch(ctx context.Context, ask AskSnapshot) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = setVar(env.WithoutCancel(ctx), f.busy, false) }() // never waits, so it cannot fail
+	defer f.busy.Store(ctx, false)
 	app := f.app.Load(ctx)
 	stored, err := f.download(ctx, app.snapshots, *wanted, ask)
 	if failure := stopIfStoreFailed(ctx, f.core, f.config.Store, err); failure != nil {
 		return failure
 	}
 	if err != nil {
-		return errors.Join(setVar(ctx, f.failure, err.Error()), setVar(ctx, f.missed, wanted.Index), env.Sleep(ctx, f.config.Log.Heartbeat))
+		f.failure.Store(ctx, err.Error())
+		f.missed.Store(ctx, wanted.Index)
+		return env.Sleep(ctx, f.config.Log.Heartbeat)
 	}
 	err = app.exclusive(ctx, nil, func() error { return app.install(ctx, stored) })
 	stored.Release(ctx)
@@ -119,7 +121,8 @@ func (f *logFetcher) download(ctx context.Context, snapshots *snapshot.Keeper, w
 			return fmt.Errorf("%w: the snapshot at entry %d is not this cluster's", ErrOtherCluster, m.Index)
 		}
 		index = m.Index
-		return errors.Join(at.Roster.Check(f.protocol.numbers), setVar(ctx, f.failure, ""))
+		f.failure.Store(ctx, "")
+		return at.Roster.Check(f.protocol.numbers)
 	})
 }
 
@@ -149,5 +152,6 @@ func (a *logApp) install(ctx context.Context, stored *snapshot.Snapshot) error {
 	if err := core.Await(ctx, restored); err != nil {
 		return err
 	}
-	return setVar(ctx, core.Fetch, nil)
+	core.Fetch.Store(ctx, nil)
+	return nil
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -68,7 +67,7 @@ func (r *replica) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = setVar(env.WithoutCancel(ctx), r.phase, afterRun) }() // never waits, so it cannot fail
+	defer r.phase.Store(ctx, afterRun)
 	return r.runWithSessions(ctx)
 }
 
@@ -105,8 +104,4 @@ func (r *replica) Take(tx *stm.Tx, to consensus.ID) [][]byte { return r.driver.t
 
 func (r *replica) Deliver(tx *stm.Tx, from consensus.ID, messages ...[]byte) error {
 	return r.driver.deliver(tx, from, messages)
-}
-
-func setVar[T any](ctx context.Context, v *stm.Var[T], value T) error {
-	return stm.Do(ctx, func(tx *stm.Tx) error { v.Set(tx, value); return nil })
 }

@@ -24,7 +24,7 @@ func TestRequestTimersOutlastAnEpoch(t *testing.T) {
 		height: stm.NewVar(uint64(0)).Get, pool: oneRequest{}, overdue: stm.NewVar(false), restarted: stm.NewVar(false),
 	}
 	for second, leader := range []int{0, -1, 0, -1} { // there is none between two epochs
-		require.NoError(t, setVar(ctx, timer.progress, Status{Voting: true, Leader: leader}))
+		timer.progress.Store(ctx, Status{Voting: true, Leader: leader})
 		require.NoError(t, timer.check(ctx, time.Unix(int64(second), 0)))
 		require.Equal(t, second >= 2, timer.overdue.Load(ctx), "second %d", second)
 	}

@@ -123,7 +123,7 @@ func TestSnapshotThatArrivesDuringAnInstallIsKept(t *testing.T) {
 			log := decisions.New(decisions.Config{Reader: stored}, decisions.Tip{Height: 6})
 			exchange := &snapshotExchange{fetched: stm.NewVar(before)}
 			err := registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
-				s.Go("fetch", func(ctx context.Context) error { return setVar(ctx, exchange.fetched, next) })
+				s.Go("fetch", func(ctx context.Context) error { exchange.fetched.Store(ctx, next); return nil })
 				s.Go("install", func(ctx context.Context) error { return exchange.install(ctx, log) })
 				return nil
 			})

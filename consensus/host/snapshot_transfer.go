@@ -70,7 +70,8 @@ func askWithin(ctx context.Context, timeout time.Duration, abandon func(*stm.Tx)
 		if answer, err = ask(ctx); err != nil {
 			return err
 		}
-		return setVar(ctx, done, true)
+		done.Store(ctx, true)
+		return nil
 	})
 	return answer, err
 }

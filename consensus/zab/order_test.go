@@ -30,7 +30,7 @@ type recorder struct {
 
 func (r *recorder) Apply(ctx context.Context, _ uint64, command []byte) ([]byte, error) {
 	r.applied = append(r.applied, string(command))
-	return nil, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(!r.held.Get(tx)); return nil })
+	return nil, stm.Await(ctx, func(tx *stm.Tx) bool { return !r.held.Get(tx) })
 }
 
 func (*recorder) OpenSnapshot(context.Context) (host.SnapshotView, error) {

@@ -54,7 +54,7 @@ func TestLinearizable(t *testing.T) {
 				require.NoError(t, awaitOperations(ctx, seen))
 				return stm.Do(ctx, func(tx *stm.Tx) error { over.Set(tx, true); return nil })
 			}))
-			operations, _ := stm.Query(t.Context(), seen.Len) // it does not wait
+			operations := stm.Peek(t.Context(), seen.Len)
 			t.Logf("%d operations through %d faults", operations, faults)
 			require.NoError(t, seen.Check(t.Context(), register()))
 			require.NoError(t, seen.Do(t.Context(), 0, command{}, func(context.Context) (any, error) { return "", nil }))
@@ -69,7 +69,7 @@ func TestLinearizable(t *testing.T) {
 
 func awaitOperations(ctx context.Context, seen *history.History) error {
 	before, err := stm.Query(ctx, seen.Len)
-	return cmp.Or(err, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(seen.Len(tx) >= before+10); return nil }))
+	return cmp.Or(err, stm.Await(ctx, func(tx *stm.Tx) bool { return seen.Len(tx) >= before+10 }))
 }
 
 // use reads, writes and swaps at random members.

@@ -41,10 +41,7 @@ func TestDirectoryAndBackupOfVersionZeroOpen(t *testing.T) {
 			defer cancel()
 			m, err := openMember(ctx, s, c)
 			require.NoError(t, err)
-			require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
-				tx.Check(m.Status(tx).Version == 1)
-				return nil
-			}))
+			require.NoError(t, stm.Await(ctx, func(tx *stm.Tx) bool { return m.Status(tx).Version == 1 }))
 			e, err := m.get(ctx, "ada")
 			require.NoError(t, err)
 			require.Equal(t, entry{"1815", 1}, e)

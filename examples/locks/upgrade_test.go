@@ -123,8 +123,8 @@ func (c *cluster) use(ctx context.Context, id int) error {
 }
 
 func (c *cluster) awaitOperations(ctx context.Context) {
-	before, _ := stm.Query(ctx, c.seen.Len) // it does not wait
-	require.NoError(c.t, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(c.seen.Len(tx) >= before+12); return nil }))
+	before := stm.Peek(ctx, c.seen.Len)
+	require.NoError(c.t, stm.Await(ctx, func(tx *stm.Tx) bool { return c.seen.Len(tx) >= before+12 }))
 }
 
 // version returns the active version, once a member has caught up.
@@ -192,7 +192,7 @@ func TestRollingUpgradeIsLinearizable(t *testing.T) {
 				c.upgrade(ctx)
 				return nil
 			}))
-			operations, _ := stm.Query(ctx, c.seen.Len) // it does not wait
+			operations := stm.Peek(ctx, c.seen.Len)
 			t.Logf("%d operations", operations)
 			require.NoError(t, c.seen.Check(ctx, lockModel()))
 			require.NoError(t, c.seen.Do(ctx, 0, command{}, func(context.Context) (any, error) { return lock{Owner: "owner0", Token: 1}, nil }))

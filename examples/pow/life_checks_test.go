@@ -118,7 +118,7 @@ func (w *world) rests(ctx context.Context) error {
 		return fmt.Errorf("%d bytes in a minute", sent)
 	}
 	for _, m := range w.machines {
-		pending, _ := stm.Query(ctx, m.node.pool.Snapshot)
+		pending := stm.Peek(ctx, m.node.pool.Snapshot)
 		if pending.Len > 0 {
 			return fmt.Errorf("%s has %d pending words", m.Name(), pending.Len)
 		}

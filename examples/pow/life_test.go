@@ -155,7 +155,7 @@ func (w *world) keepBusy(ctx context.Context, expire bool) {
 		if m.node == nil {
 			continue
 		}
-		pending, _ := stm.Query(ctx, m.node.pool.Snapshot)
+		pending := stm.Peek(ctx, m.node.pool.Snapshot)
 		if pending.Len > 0 {
 			continue
 		}
@@ -199,7 +199,7 @@ func nameOf(word string) string { return word[:min(len(word), 12)] }
 
 // deepestFork returns the most blocks that a node must roll back.
 func (w *world) deepestFork(ctx context.Context) (depth int) {
-	chains, _ := stm.Query(ctx, func(tx *stm.Tx) (chains []chain.Fragment) {
+	chains := stm.Peek(ctx, func(tx *stm.Tx) (chains []chain.Fragment) {
 		for _, m := range w.machines {
 			if m.node != nil {
 				chains = append(chains, m.node.chain.Selection(tx).Fragment)

@@ -145,10 +145,7 @@ func (w *world) start(ctx context.Context, s *registry.Scope, m *machine) *chain
 func (w *world) run(m *machine) *chainNode { return w.start(w.ctx, w.scope, m) }
 
 func (w *world) await(what string, holds func(*stm.Tx) bool) {
-	w.NoError(stm.Do(w.ctx, func(tx *stm.Tx) error {
-		tx.Check(holds(tx))
-		return nil
-	}), what)
+	w.NoError(stm.Await(w.ctx, func(tx *stm.Tx) bool { return holds(tx) }), what)
 }
 
 // pay sends an amount from alice to bob, and returns it as the index should list it.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/guards"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
@@ -99,11 +98,11 @@ func LogCondition(ctx context.Context, log *slog.Logger, level slog.Level, e hea
 
 // LogLifetime logs that a replica has started, with the details, and when ctx ends that it stops. height must not wait.
 func LogLifetime(ctx context.Context, log *slog.Logger, height func(*stm.Tx) uint64, details ...slog.Attr) error {
-	first, _ := stm.Query(env.WithoutCancel(ctx), height)
+	first := stm.Peek(ctx, height)
 	attrs := append([]slog.Attr{slog.String("version", Version()), slog.Uint64("height", first)}, details...)
 	log.LogAttrs(ctx, slog.LevelInfo, "the node has started", attrs...)
 	err := stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry })
-	last, _ := stm.Query(env.WithoutCancel(ctx), height)
+	last := stm.Peek(ctx, height)
 	log.InfoContext(ctx, "the node is stopping", "height", last)
 	return err
 }

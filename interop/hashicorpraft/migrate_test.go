@@ -70,9 +70,8 @@ func run(ctx context.Context, config service.Config, out io.Writer) error {
 
 func appendTo(ctx context.Context, replica *service.Replica[[]byte, string], fsm *kvFSM, key, suffix string) error {
 	var term uint64
-	_ = stm.Do(ctx, func(tx *stm.Tx) error { // it does not wait
+	stm.Commit(ctx, func(tx *stm.Tx) {
 		term, _ = replica.LeaderTerm(tx) // 0 on a follower, for which ProposeAsLeader fails
-		return nil
 	})
 	if err := replica.Barrier(ctx); err != nil {
 		return err

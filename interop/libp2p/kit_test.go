@@ -119,8 +119,7 @@ func (w world) startLeader(h host.Host, key sign.PrivateKey, cfg config) replica
 	cfg.Engine = engine
 	scores := peers.NewLedger(peers.Config{})
 	net, err := libp2p.Bind(w.scope, h, libp2p.Config{Protocols: engine.Protocols(), Refuse: func(p p2p.PeerID) bool {
-		refused, _ := stm.Query(context.Background(), func(tx *stm.Tx) bool { return scores.Refused(tx, p) })
-		return refused
+		return stm.Peek(context.Background(), func(tx *stm.Tx) bool { return scores.Refused(tx, p) })
 	}})
 	require.NoError(w, err)
 	cfg.Network, cfg.Peers, cfg.RetryMin, cfg.RetryMax = net, scores, 10*time.Millisecond, 50*time.Millisecond

@@ -154,17 +154,14 @@ func stopInOrder(t *testing.T) {
 			reach := func(height chain.BlockNo) error {
 				limited, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 				defer cancel()
-				return stm.Do(limited, func(tx *stm.Tx) error {
-					tx.Check(n.Tip(tx).BlockNo >= height)
-					return nil
-				})
+				return stm.Await(limited, func(tx *stm.Tx) bool { return n.Tip(tx).BlockNo >= height })
 			}
 			if err := reach(2); err != nil || ctx.Err() != nil {
 				return errors.Join(err, errors.New("the scope has closed when its body returned"))
 			}
 			signal()
 			<-ctx.Done()
-			tip, _ := stm.Query(t.Context(), n.Tip)
+			tip := stm.Peek(t.Context(), n.Tip)
 			drained = reach(tip.BlockNo + 3)
 			return nil
 		})

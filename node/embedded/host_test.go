@@ -126,10 +126,7 @@ func TestHostRefusesBannedPeersAndThoseOfTheProgram(t *testing.T) {
 				require.NoError(t, err)
 				continue
 			}
-			require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
-				tx.Check(len(visitor.Connected(tx)) == 0)
-				return nil
-			}), name)
+			require.NoError(t, stm.Await(ctx, func(tx *stm.Tx) bool { return len(visitor.Connected(tx)) == 0 }), name)
 		}
 	})
 }

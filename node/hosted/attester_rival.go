@@ -60,9 +60,8 @@ func (a *attester) reportingLate(side func(context.Context, p2p.Conn) error) fun
 			if errors.Is(v.Err, host.ErrRefused) && c.IsEssential(ctx) {
 				timer := env.NewTimer(ctx, changeWait)
 				defer timer.Stop()
-				_ = stm.Do(ctx, func(tx *stm.Tx) error { // the report is due in any case
-					tx.Check(a.proved(tx) >= a.height(tx) || a.hasRival(tx) || timer.Fired(tx))
-					return nil
+				_ = stm.Await(ctx, func(tx *stm.Tx) bool { // the report is due in any case
+					return a.proved(tx) >= a.height(tx) || a.hasRival(tx) || timer.Fired(tx)
 				})
 			}
 			report(ctx, v)

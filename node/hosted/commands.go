@@ -49,7 +49,7 @@ func (m *machine) propose(ctx context.Context) error {
 			return err
 		}
 		if slot == 0 {
-			term, _ = stm.Query(ctx, func(tx *stm.Tx) uint64 { return m.replica.Status(tx).Round }) // if ctx has ended, commit fails too
+			term = stm.Peek(ctx, func(tx *stm.Tx) uint64 { return m.replica.Status(tx).Round })
 			last, err = m.commit(ctx, term, m.marker)
 			marked = last
 		} else {

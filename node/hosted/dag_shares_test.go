@@ -80,7 +80,7 @@ func TestLightSeatsTakeNoDAGBlocksAfterTheSwitch(t *testing.T) {
 	const heavy = 250_000_000
 	forDAGs(t, paddedPlan{weights: []uint64{heavy, heavy, heavy, heavy, 1, 1, 1}, work: 12}, func(t *testing.T, c *paddedCluster) {
 		nonce := func(ctx context.Context) uint32 {
-			tip, _ := stm.Query(ctx, c.Node(4).Selection) // fails only when the node ends
+			tip := stm.Peek(ctx, c.Node(4).Selection)
 			return tip.State.Nonces[0]
 		}
 		c.engine.Versions.Ceiling = new(uint32(2))

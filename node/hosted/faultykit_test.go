@@ -110,7 +110,7 @@ func (a misdatedBlocks) PrepareOn(ctx context.Context, pending [][]byte, room in
 	if err != nil || !a.active.Load(ctx) {
 		return payload, err
 	}
-	parent, _ := stm.Query(ctx, a.tree.Tip)
+	parent := stm.Peek(ctx, a.tree.Tip)
 	if len(pending) > 0 {
 		last, _ := chain.DecodeBlock(pending[len(pending)-1])
 		parent = last.Header.Tip()

@@ -154,9 +154,8 @@ func BenchmarkAccounts(b *testing.B) {
 		b.Run(fmt.Sprint(accounts), func(b *testing.B) {
 			for b.Loop() {
 				withNodes(b, 1, app.Genesis(funded(senders)), open, 200*time.Millisecond, func(ctx context.Context, hash chain.Hash, nodes []*replica) {
-					must(0, stm.Do(ctx, func(tx *stm.Tx) error { // until the accounts are on disk
-						tx.Check(nodes[0].Chain().Snapshot(tx).BlockNo > 16)
-						return nil
+					must(0, stm.Await(ctx, func(tx *stm.Tx) bool { // until the accounts are on disk
+						return nodes[0].Chain().Snapshot(tx).BlockNo > 16
 					}))
 					runtime.GC()
 					measurePayments(ctx, b, hash, nodes, signed)

@@ -78,7 +78,7 @@ func withLedger(wrap func(coinLedger) coinLedger, use func(context.Context, chai
 			if err != nil {
 				return err
 			}
-			if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(n.Finalized(tx).BlockNo >= 3); return nil }); err != nil {
+			if err := stm.Await(ctx, func(tx *stm.Tx) bool { return n.Finalized(tx).BlockNo >= 3 }); err != nil {
 				return err
 			}
 			return cmp.Or(use(ctx, g, n), done)

@@ -84,13 +84,12 @@ func (b books) move(f func([]byte) (int, error), bytes int) time.Duration {
 }
 
 func (b books) sessions() []account.Usage {
-	all, _ := stm.Query(b.ctx, b.Sessions)
-	return all
+	return stm.Peek(b.ctx, b.Sessions)
 }
 
 // load returns the part of a second's capacity that, used just now, would give the peer's load.
 func (b books) load(peer p2p.PeerID) float64 {
-	load, _ := stm.Query(b.ctx, func(tx *stm.Tx) float64 { return b.Load(tx, peer) })
+	load := stm.Peek(b.ctx, func(tx *stm.Tx) float64 { return b.Load(tx, peer) })
 	return load / math.Ln2
 }
 

@@ -217,7 +217,7 @@ func TestInboundStreamIsResetWithTheReason(t *testing.T) {
 			}
 		}
 		require.Equal(t, "reset a 1002, reset b 1002, reset b 1002, reset n 1002, reset o 1002, reset o 1002", m.did(0))
-		dropped, _ := stm.Query(t.Context(), m.net.Dropped)
+		dropped := stm.Peek(t.Context(), m.net.Dropped)
 		require.EqualValues(t, 6, dropped)
 		m.net.Disconnect(textID('b'), 0)
 		m.did(0)

@@ -110,8 +110,7 @@ func (m *mockHost) did(within time.Duration) (events string) {
 // named returns the letters of the peers that a query lists.
 func (m *mockHost) named(query func(*stm.Tx) []p2p.PeerID) (names string) {
 	synctest.Wait()
-	ids, _ := stm.Query(context.Background(), query)
-	for _, id := range ids {
+	for _, id := range stm.Peek(context.Background(), query) {
 		raw, _ := peer.Decode(string(id))
 		names += string(raw[2:])
 	}

@@ -53,7 +53,7 @@ func TestWhereKnowsOnlyConnectedPeers(t *testing.T) {
 	onMock(t, 0, func(t *testing.T, m *mockHost) {
 		m.connect("a")
 		for name, want := range map[byte]netip.Addr{'a': netip.MustParseAddr("127.0.0.1"), 'b': {}} {
-			at, _ := stm.Query(t.Context(), func(tx *stm.Tx) netip.Addr { return m.net.Where(tx, cidOf(name)) })
+			at := stm.Peek(t.Context(), func(tx *stm.Tx) netip.Addr { return m.net.Where(tx, cidOf(name)) })
 			require.Equal(t, want, at)
 		}
 	})

@@ -19,7 +19,7 @@ import (
 func TestOriginsAreTheLastFourAddressesFromWhichANeededPeerCame(t *testing.T) {
 	reserved(t, HostConfig{}, func(t *testing.T, m *mockHost, r *reserve) {
 		origins := func() string {
-			all, _ := stm.Query(t.Context(), m.net.Origins)
+			all := stm.Peek(t.Context(), m.net.Origins)
 			defer clear(all) // the caller owns it
 			return strings.ReplaceAll(strings.Join(all, " "), "/p2p/"+string(textID('n')), "")
 		}
@@ -50,7 +50,7 @@ func TestOriginsAreTheLastFourAddressesFromWhichANeededPeerCame(t *testing.T) {
 func TestForeignHostHasNoReserve(t *testing.T) {
 	onMock(t, 0, func(t *testing.T, m *mockHost) {
 		m.net.Expect([]string{"/ip4/10.0.0.6/p2p/" + string(textID('n'))})
-		origins, _ := stm.Query(t.Context(), m.net.Origins)
+		origins := stm.Peek(t.Context(), m.net.Origins)
 		require.Empty(t, origins)
 		require.False(t, m.net.Reserves())
 		require.NoError(t, stm.Do(t.Context(), m.net.LimitReached))

@@ -153,12 +153,12 @@ func threeSessionsOverlap(t *testing.T, serveMax, sessionsPerPeer int) {
 		}
 		open()
 		w.Equal(3, a.open)
-		gone, _ := stm.Query(w.ctx, oldest.Gone)
+		gone := stm.Peek(w.ctx, oldest.Gone)
 		w.NoError(gone, "sessions that have ended take no place")
 
 		open()
 		w.Equal(3, a.open)
-		gone, _ = stm.Query(w.ctx, oldest.Gone)
+		gone = stm.Peek(w.ctx, oldest.Gone)
 		w.ErrorContains(gone, p2p.CodeSupplanted.String())
 	})
 }

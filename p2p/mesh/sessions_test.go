@@ -159,7 +159,7 @@ func TestFurtherSessionsAlwaysReplaceTheOldest(t *testing.T) {
 		w.Equal(2+1, a.open)
 		var open []int
 		for i, stream := range streams {
-			if gone, _ := stm.Query(w.ctx, stream.Gone); gone == nil {
+			if gone := stm.Peek(w.ctx, stream.Gone); gone == nil {
 				open = append(open, i)
 			}
 		}

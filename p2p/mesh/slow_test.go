@@ -34,7 +34,7 @@ func TestSlowReaderIsNotScored(t *testing.T) {
 		simulate(t, func(w world) {
 			hints := topic.New[[]byte](64)
 			publish := func(ctx context.Context, c p2p.Conn) error {
-				subscription, _ := stm.Query(ctx, func(tx *stm.Tx) *topic.Subscription[[]byte] { return hints.Subscribe(tx, 64) })
+				subscription := stm.Peek(ctx, func(tx *stm.Tx) *topic.Subscription[[]byte] { return hints.Subscribe(tx, 64) })
 				return lossy.Serve(ctx, c, subscription)
 			}
 			wakes := env.Now(w.ctx).Add(time.Minute)
@@ -73,7 +73,7 @@ func TestSlowReaderIsNotScored(t *testing.T) {
 				}
 			}
 			w.Equal(1, stalls)
-			scored, _ := stm.Query(w.ctx, scores.Total)
+			scored := stm.Peek(w.ctx, scores.Total)
 			w.Zero(scored)
 			w.Greater(received.Load(w.ctx), 50, "of the 60 messages after the pause")
 			w.Equal(2+reopened, others.total, "probed: %v", probed)

@@ -24,7 +24,7 @@ func simulate(t *testing.T, script func(ctx context.Context)) {
 
 // bans returns each ban's target and how long it still lasts.
 func bans(ctx context.Context, l *peers.Ledger) (all []string) {
-	list, _ := stm.Query(ctx, l.Bans)
+	list := stm.Peek(ctx, l.Bans)
 	for _, b := range list {
 		all = append(all, b.Target+" "+b.Until.Sub(env.Now(ctx)).Round(time.Second).String())
 	}
@@ -32,14 +32,13 @@ func bans(ctx context.Context, l *peers.Ledger) (all []string) {
 }
 
 func score(ctx context.Context, l *peers.Ledger, peer p2p.PeerID) float64 {
-	points, _ := stm.Query(ctx, func(tx *stm.Tx) float64 { return l.Score(tx, peer) })
-	return points
+	return stm.Peek(ctx, func(tx *stm.Tx) float64 { return l.Score(tx, peer) })
 }
 
 func TestBansAreListedUntilTheyEndOrAreLifted(t *testing.T) {
 	simulate(t, func(ctx context.Context) {
 		l := peers.NewLedger(peers.Config{HalfLife: time.Minute, BanFor: time.Hour})
-		none, _ := stm.Query(ctx, l.Bans)
+		none := stm.Peek(ctx, l.Bans)
 		assert.Equal(t, []peers.Ban{}, none, "JSON shows a list, and not null")
 		for range 10 { // a prefix falls no lower than a peer
 			l.ReportFrom(ctx, violation("bad"), netip.MustParseAddr("192.0.2.1"))

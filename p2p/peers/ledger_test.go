@@ -33,9 +33,9 @@ func TestWhatEachPenaltyCosts(t *testing.T) {
 			l.Credit(ctx, "p", c.credit/2)
 			l.Penalise(ctx, "p", c.penalty)
 			assert.Equal(t, c.want, score(ctx, l, "p"), c)
-			owed, _ := stm.Query(ctx, l.Owed)
+			owed := stm.Peek(ctx, l.Owed)
 			assert.Equal(t, c.want < peers.RefusedAt, owed == 1, "only a refused peer is disconnected: %v", c)
-			stats, _ := stm.Query(ctx, l.Stats)
+			stats := stm.Peek(ctx, l.Stats)
 			assert.EqualValues(t, owed, stats.Refusals)
 			assert.Equal(t, owed, stats.Standings["refused"]+stats.Standings["banned"])
 		})
@@ -48,12 +48,12 @@ func TestDefaultLimitsOfTheLedger(t *testing.T) {
 	for range 1025 {
 		l.Report(ctx, violation("bad"))
 	}
-	log, _ := stm.Query(ctx, l.Violations)
+	log := stm.Peek(ctx, l.Violations)
 	assert.Len(t, log, 1024)
 	for i := range 4096 {
 		l.Credit(ctx, p2p.PeerID(fmt.Sprint(i)), 10)
 	}
-	stats, _ := stm.Query(ctx, l.Stats)
+	stats := stm.Peek(ctx, l.Stats)
 	assert.Equal(t, 4096, stats.Standings["good"]+stats.Standings["banned"])
 }
 
@@ -106,7 +106,7 @@ func TestAgeDecidesOnlyBetweenEqualScores(t *testing.T) {
 			assert.NoError(t, env.Sleep(ctx, time.Second))
 			l.Credit(ctx, p2p.PeerID(fmt.Sprint("new", i)), 0.5)
 		}
-		stats, _ := stm.Query(ctx, l.Stats)
+		stats := stm.Peek(ctx, l.Stats)
 		assert.Equal(t, 20, stats.Standings["good"])
 	})
 }

@@ -56,10 +56,7 @@ func (w *honestWorld) boot(h *host) {
 		})
 	}
 	h.task = registry.Fork(w.scope, string(h.id), func(ctx context.Context) (error, error) { return registry.Run(ctx, run), nil })
-	must(0, stm.Do(w.ctx, func(tx *stm.Tx) error {
-		tx.Check(opened.Get(tx))
-		return nil
-	}))
+	must(0, stm.Await(w.ctx, opened.Get))
 	h.up = true
 	w.calmFrom = env.Now(w.ctx).Add(catchUpTime)
 }

@@ -88,10 +88,7 @@ func (c *cluster) start(ctx context.Context, id p2p.PeerID, config simnet.NodeCo
 				Tracer: func(_ context.Context, f mesh.Failed) { c.failed = append(c.failed, f.Err) }})
 		})
 	})
-	require.NoError(c, stm.Do(ctx, func(tx *stm.Tx) error {
-		tx.Check(ready.Get(tx))
-		return nil
-	}))
+	require.NoError(c, stm.Await(ctx, ready.Get))
 	c.a = c.nodes["a"]
 }
 

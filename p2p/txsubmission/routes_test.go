@@ -46,7 +46,7 @@ func (r *relaying) add(lane string, count int) uint64 {
 // round returns the tickets of one answer. The peer asks for all of them, or for none.
 func (r *relaying) round(ask bool) (tickets []uint64) {
 	s := r.server
-	b, _ := stm.Query(r.ctx, func(tx *stm.Tx) *batch { return s.next(tx, windowMin) })
+	b := stm.Peek(r.ctx, func(tx *stm.Tx) *batch { return s.next(tx, windowMin) })
 	for i, a := range s.announce(r.ctx, b).IDs {
 		tickets, s.outstanding[i].asked = append(tickets, binary.BigEndian.Uint64(a.ID[:])), ask
 	}

@@ -52,7 +52,7 @@ func losesUnsyncedWrite(ctx context.Context, scheduled bool) (bool, error) {
 		return false, err
 	}
 	if scheduled {
-		steps, _ := stm.Query(ctx, func(tx *stm.Tx) int { return d.Steps(tx) })
+		steps := stm.Peek(ctx, func(tx *stm.Tx) int { return d.Steps(tx) })
 		err = d.PowerLossAt(ctx, steps+1)
 		_, _ = st.Apply(ctx, new(store.Batch), store.Durable) // the power fails in its first step
 	} else {

@@ -44,7 +44,7 @@ func TestWaitForTheWallClockNoticesACorrection(t *testing.T) {
 		n, due := simnode.New(ctx, "a", simnode.Clock{Skew: -6 * time.Hour}), env.Now(ctx).Add(5*time.Second)
 		n.UseMonotonicClock()
 		err := n.Start(ctx, func(ctx context.Context) error {
-			return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(env.Reached(tx, due)); return nil })
+			return stm.Await(ctx, func(tx *stm.Tx) bool { return env.Reached(tx, due) })
 		})
 		err = errors.Join(err, env.Sleep(ctx, 1500*time.Millisecond))
 		n.StepClock(6 * time.Hour)

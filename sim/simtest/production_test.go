@@ -41,7 +41,7 @@ func increment(vars ...*stm.Var[int]) Scenario {
 
 func positive(v *stm.Var[int]) Scenario {
 	return func(ctx context.Context) error {
-		return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(v.Get(tx) > 0); return nil })
+		return stm.Await(ctx, func(tx *stm.Tx) bool { return v.Get(tx) > 0 })
 	}
 }
 

@@ -149,7 +149,7 @@ func (m *mirror[T]) copy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	out, _ := stm.Query(env.WithoutCancel(ctx), func(tx *stm.Tx) *T { // never waits
+	out := stm.Peek(ctx, func(tx *stm.Tx) *T {
 		out := m.ourChange(tx)
 		if out != nil {
 			m.ourLast.Set(tx, out)

@@ -33,7 +33,7 @@ func ExampleMirror() {
 			return err
 		}
 		foreign.AtomicSet(theirs, 42)
-		return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(ours.Get(tx) == 42); return nil })
+		return stm.Await(ctx, func(tx *stm.Tx) bool { return ours.Get(tx) == 42 })
 	})
 	fmt.Println(ours.Load(context.Background()), err)
 	// Output: 42 <nil>
@@ -244,10 +244,7 @@ func ExampleMirrorFunc() {
 			return err
 		}
 		foreign.AtomicSet(theirs, []string{"alice", "bob"})
-		return stm.Do(ctx, func(tx *stm.Tx) error {
-			tx.Check(len(ours.Get(tx)) == 2)
-			return nil
-		})
+		return stm.Await(ctx, func(tx *stm.Tx) bool { return len(ours.Get(tx)) == 2 })
 	})
 	fmt.Println(ours.Load(context.Background()), err)
 	// Output: [alice bob] <nil>

@@ -55,12 +55,12 @@ func AtomicSet[T any](v *Var[T], val T) {
 		v.v.Store(context.Background(), val)
 		return
 	}
-	_ = stm.Do(context.Background(), func(tx *stm.Tx) error { v.Set(WrapTx(tx), val); return nil }) // never waits
+	stm.Commit(context.Background(), func(tx *stm.Tx) { v.Set(WrapTx(tx), val) })
 }
 
 // AtomicModify sets v to f of its value in a transaction of its own. f may run several times.
 func AtomicModify[T any](v *Var[T], f func(T) T) {
-	_ = stm.Do(context.Background(), func(tx *stm.Tx) error { v.Set(WrapTx(tx), f(v.v.Get(tx))); return nil }) // never waits
+	stm.Commit(context.Background(), func(tx *stm.Tx) { v.Set(WrapTx(tx), f(v.v.Get(tx))) })
 }
 
 // ContextDoneVar returns a Var that becomes true when ctx ends, and a function that stops watching.

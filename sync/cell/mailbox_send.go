@@ -30,7 +30,7 @@ func (m *Mailbox[K, T]) Send(ctx context.Context, v T) (prop.Lost[T], error) {
 		return none, err
 	}
 	defer func() { // cannot fail: it never waits
-		_ = stm.Do(ctx, func(tx *stm.Tx) error { m.countSender(tx, m.key(v), -1); return nil })
+		stm.Commit(ctx, func(tx *stm.Tx) { m.countSender(tx, m.key(v), -1) })
 	}()
 	return stm.Atomically(ctx, func(tx *stm.Tx) (prop.Lost[T], error) {
 		if !m.canAdd.Holds(tx) && !canMerge.Holds(tx) {

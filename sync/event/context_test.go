@@ -161,7 +161,7 @@ func TestCancelledPumpsLeaveReadyValues(t *testing.T) {
 	require.NoError(t, errorOf(prop.Send(ctx, q, 1)))
 	event.PumpInto(inline, "in", c, q, nil)
 	event.Pump(inline, "out", q, nil)
-	held, _ := stm.Query(ctx, q.Len)
+	held := stm.Peek(ctx, q.Len)
 	require.Equal(t, 1, held)
 	require.Len(t, c, 1)
 }

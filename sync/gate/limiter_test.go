@@ -114,7 +114,7 @@ func TestLimiterTakesTokensOnlyFromWaitsThatSucceed(t *testing.T) {
 		}
 		require.NoError(t, do(t.Context(), func(tx *stm.Tx) { l.Return(tx, 2) }))
 		wg.Wait()
-		left, _ := stm.Query(t.Context(), l.Tokens)
+		left := stm.Peek(t.Context(), l.Tokens)
 		require.EqualValues(t, 2-left, passed.Load())
 		require.NoError(t, l.Wait(t.Context(), 2), "the line is empty again")
 	})

@@ -26,7 +26,7 @@ func TestRefusedTransactionWakesWhenItsUnitsAreDue(t *testing.T) {
 		require.NoError(t, sim.Run(1, func(ctx context.Context) error {
 			start, got := env.Now(ctx), []time.Duration{}
 			for range 3 {
-				if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(try(tx, 2)); return nil }); err != nil {
+				if err := stm.Await(ctx, func(tx *stm.Tx) bool { return try(tx, 2) }); err != nil {
 					return err
 				}
 				got = append(got, env.Now(ctx).Sub(start))
@@ -60,9 +60,8 @@ func TestJobAndPermitWakeOneWorker(t *testing.T) {
 			if err := env.Sleep(ctx, time.Duration(1+env.Rand(ctx).IntN(1e6))); err != nil {
 				return err
 			}
-			_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits
+			stm.Commit(ctx, func(tx *stm.Tx) {
 				permits.Release(tx, 1)
-				return nil
 			})
 		}
 		return nil
@@ -141,7 +140,7 @@ func TestOnlyTheLastArrivalAtABarrierWakesTheOthers(t *testing.T) {
 				}()
 				synctest.Wait()
 				calls[i] = first.calls.Load()
-				arrived, _ := stm.Query(t.Context(), b.Arrived)
+				arrived := stm.Peek(t.Context(), b.Arrived)
 				require.Equal(t, i+1, arrived)
 			}
 			require.Equal(t, calls[0], calls[1])

@@ -18,14 +18,6 @@ import (
 	"github.com/synodkit/synod/sync/prop"
 )
 
-func commit(t *testing.T, f func(*stm.Tx)) {
-	t.Helper()
-	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
-		f(tx)
-		return nil
-	}))
-}
-
 // listBatcher is what a Batcher promises, for values that are their own weights.
 type listBatcher struct {
 	cfg    pipeline.BatchConfig[int]
@@ -90,10 +82,10 @@ func TestBatcherAgreesWithAList(t *testing.T) {
 				case op < 39:
 					require.NoError(t, env.Sleep(t.Context(), 1))
 				default:
-					commit(t, b.Close)
+					stm.Commit(t.Context(), b.Close)
 					list.closed = true
 				}
-				held, _ := stm.Query(ctx, b.Len)
+				held := stm.Peek(ctx, b.Len)
 				require.Len(t, list.values, held)
 			}
 		}

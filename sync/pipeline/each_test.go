@@ -217,7 +217,7 @@ func TestEachReportsAPanicThatFollowsItsCancellation(t *testing.T) {
 					if v == 1 {
 						return crashes(ctx, started)
 					}
-					_ = stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(started.Get(tx)); return nil })
+					_ = stm.Await(ctx, started.Get)
 					if signalled {
 						signal()
 						return nil

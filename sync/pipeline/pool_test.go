@@ -42,9 +42,9 @@ func TestPoolHoldsExactlyItsCapacity(t *testing.T) {
 		fill(ctx, t, p, capacity)
 		_, err := prop.Send(ctx, p, 0)
 		require.ErrorIs(t, err, context.Canceled)
-		held, _ := stm.Query(ctx, p.Len)
+		held := stm.Peek(ctx, p.Len)
 		require.Equal(t, capacity, held)
-		commit(t, p.Close)
+		stm.Commit(t.Context(), p.Close)
 		_, err = prop.Send(ctx, p, 0)
 		require.Equal(t, prop.ErrClosed, err)
 	}
@@ -78,7 +78,7 @@ func TestFailedPoolStartsNothingAndRepeatsItsError(t *testing.T) {
 	require.NoError(t, p.Run(ctx))
 	require.Equal(t, 2, calls)
 	for _, want := range []error{nil, io.EOF, io.EOF} {
-		commit(t, func(tx *stm.Tx) {
+		stm.Commit(t.Context(), func(tx *stm.Tx) {
 			_, err := p.Take(tx)
 			require.Equal(t, want, err)
 		})
@@ -97,7 +97,7 @@ func TestStoppedPoolKeepsItsFinishedResults(t *testing.T) {
 		})
 		fill(ctx, t, p, 3)
 		if closed {
-			commit(t, p.Close)
+			stm.Commit(t.Context(), p.Close)
 		}
 		require.ErrorIs(t, p.Run(ctx), io.EOF)
 		require.Error(t, p.Run(t.Context()), "a second Run changes nothing")

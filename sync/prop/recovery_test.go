@@ -109,7 +109,7 @@ func carriers() map[string]func(*steadyLoad) requestFunc {
 		},
 		"Topic": func(l *steadyLoad) requestFunc {
 			all := topic.New[job](200)
-			s, _ := stm.Query(context.Background(), func(tx *stm.Tx) *topic.Subscription[job] { return all.Subscribe(tx, 200) })
+			s := stm.Peek(context.Background(), func(tx *stm.Tx) *topic.Subscription[job] { return all.Subscribe(tx, 200) })
 			return l.handOver(into(all), func(ctx context.Context) ([]job, error) {
 				item, err := stm.Atomically(ctx, s.Take)
 				if err != nil {
@@ -157,7 +157,7 @@ func gates() map[string]func(*steadyLoad, context.Context, int) error {
 				return errors.Join(stm.Do(ctx, func(tx *stm.Tx) error { bucket.Pause(tx); return nil }), l.work(ctx),
 					stm.Do(ctx, func(tx *stm.Tx) error { bucket.Resume(tx); return nil }))
 			}
-			return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(bucket.Fill(tx, 1)); return nil })
+			return stm.Await(ctx, func(tx *stm.Tx) bool { return bucket.Fill(tx, 1) })
 		},
 	}
 }

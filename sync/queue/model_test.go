@@ -137,7 +137,7 @@ func TestReservationsPicksAndOverflowAgreeWithAList(t *testing.T) {
 		list := listQueue{Props: want}
 		for n := range 60 {
 			list.step(ctx, t, q, r.IntN(50), 4*n+r.IntN(4))
-			held, _ := stm.Query(ctx, func(tx *stm.Tx) []int { return append(slices.Collect(q.All(tx)), q.Len(tx)) })
+			held := stm.Peek(ctx, func(tx *stm.Tx) []int { return append(slices.Collect(q.All(tx)), q.Len(tx)) })
 			require.Equal(t, append(turns(want.Order, list.held), len(list.held)), held, "%+v", want)
 		}
 	}

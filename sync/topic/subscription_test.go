@@ -114,7 +114,7 @@ func TestTakeWithinTheWholeHistoryDoesNotConflictWithPut(t *testing.T) {
 
 func TestDeadlockNamesTheTopic(t *testing.T) {
 	report := sim.Run(1, func(ctx context.Context) error {
-		s, _ := stm.Query(ctx, func(tx *stm.Tx) *topic.Subscription[int] { return topic.New[int](2).Subscribe(tx, 1) })
+		s := stm.Peek(ctx, func(tx *stm.Tx) *topic.Subscription[int] { return topic.New[int](2).Subscribe(tx, 1) })
 		_, err := prop.Recv(ctx, s)
 		return err
 	})

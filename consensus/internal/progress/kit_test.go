@@ -88,8 +88,7 @@ func (c *cluster) run(t *testing.T, p host.Protocol, script func() error) {
 }
 
 func (c *cluster) height() uint64 {
-	height, _ := stm.Query(c.ctx, func(tx *stm.Tx) uint64 { return c.Replica(tx, 0).Height(tx) })
-	return height
+	return stm.Peek(c.ctx, func(tx *stm.Tx) uint64 { return c.Replica(tx, 0).Height(tx) })
 }
 
 var errBad = errors.New("a bad payload")

@@ -68,7 +68,7 @@ func (g routed) serve(ctx context.Context, k kind, l *link, theirs *hello) error
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		s.Go("watch admission", func(ctx context.Context) error {
 			defer l.cancel()
-			return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(!g.admit(tx, peer)); return nil })
+			return stm.Await(ctx, func(tx *stm.Tx) bool { return !g.admit(tx, peer) })
 		})
 		return g.transport.serve(ctx, k, l, theirs)
 	})

@@ -55,7 +55,7 @@ func TestRouterResetsEveryStreamAtShutdown(t *testing.T) {
 				running, stop := env.WithCancel(ctx)
 				s.Go("stop", func(ctx context.Context) error {
 					defer stop()
-					return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(network.accepted.Get(tx) >= 3); return nil })
+					return stm.Await(ctx, func(tx *stm.Tx) bool { return network.accepted.Get(tx) >= 3 })
 				})
 				_ = NewRouter(RouterConfig{Network: network}).Run(running) // it reports the cancellation
 				return nil

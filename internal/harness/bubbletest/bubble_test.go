@@ -15,7 +15,6 @@ import (
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/registry/registrytest"
-	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -27,12 +26,6 @@ var (
 func TestMain(m *testing.M) {
 	long.CollectLess()
 	registrytest.NoLeaks(m)
-}
-
-// look runs a query that does not wait.
-func look[T any](query func(*stm.Tx) T) T {
-	value, _ := stm.Query(context.Background(), query) // the context never ends
-	return value
 }
 
 // machinesFor returns three if so many tolerate a failure, and otherwise four.

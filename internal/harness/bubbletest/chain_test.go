@@ -73,7 +73,7 @@ func (p *payments) Start(ctx context.Context, s *registry.Scope, b *bubbletest.B
 	if err != nil {
 		return err
 	}
-	kept := look(n.Pool().Snapshot).State.Account(account(b.Machine)).Next
+	kept := stm.Peek(context.Background(), n.Pool().Snapshot).State.Account(account(b.Machine)).Next
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if kept < p.accepted[b.Machine] {
@@ -103,7 +103,9 @@ func (p *payments) configure(ctx context.Context, s *registry.Scope, b *bubblete
 	if err != nil {
 		return c, err
 	}
-	refuse := func(peer p2p.PeerID) bool { return look(func(tx *stm.Tx) bool { return scores.Refused(tx, peer) }) }
+	refuse := func(peer p2p.PeerID) bool {
+		return stm.Peek(context.Background(), func(tx *stm.Tx) bool { return scores.Refused(tx, peer) })
+	}
 	c.Network, err = b.Network(s, libp2p.Config{Protocols: c.Engine.Protocols(), Refuse: refuse})
 	return c, err
 }
@@ -133,7 +135,7 @@ func (p *payments) Check(context.Context) error {
 		if n == nil {
 			continue
 		}
-		tip, equivocations := look(n.Finalized), look(n.Equivocations)
+		tip, equivocations := stm.Peek(context.Background(), n.Finalized), stm.Peek(context.Background(), n.Equivocations)
 		if !n.boot.Powered() {
 			continue
 		}
@@ -160,13 +162,13 @@ func (p *payments) Goal() func(context.Context) error {
 			if n == nil || !n.boot.Powered() {
 				return fmt.Errorf("node %d is down", machine)
 			}
-			state := look(n.Selection).State
+			state := stm.Peek(context.Background(), n.Selection).State
 			for client, accepted := range before {
 				if made := state.Account(account(client)).Next; made <= accepted {
-					return fmt.Errorf("node %d has %d payments of client %d, want %d: %s", machine, made, client, accepted+1, look(n.Explain))
+					return fmt.Errorf("node %d has %d payments of client %d, want %d: %s", machine, made, client, accepted+1, stm.Peek(context.Background(), n.Explain))
 				}
 			}
-			if tip, first := look(n.Tip), look(p.nodes[0].Tip); tip != first {
+			if tip, first := stm.Peek(context.Background(), n.Tip), stm.Peek(context.Background(), p.nodes[0].Tip); tip != first {
 				return fmt.Errorf("node %d is at %v, and node 0 at %v", machine, tip, first)
 			}
 		}

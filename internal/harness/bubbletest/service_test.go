@@ -130,7 +130,7 @@ func (a *appends) Check(context.Context) error {
 		if m == nil {
 			continue
 		}
-		commands := look(m.commands)
+		commands := stm.Peek(context.Background(), m.commands)
 		if !m.boot.Powered() {
 			continue
 		}
@@ -155,7 +155,7 @@ func (a *appends) Goal() func(context.Context) error {
 			if a.acknowledged[machine] <= before {
 				return fmt.Errorf("member %d has acknowledged nothing after position %d", machine, before)
 			}
-			if applied := look(m.length); applied <= before {
+			if applied := stm.Peek(context.Background(), m.length); applied <= before {
 				return fmt.Errorf("member %d has applied %d commands, want more than %d", machine, applied, before)
 			}
 		}

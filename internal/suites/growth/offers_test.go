@@ -85,7 +85,7 @@ func TestEngineThatKeepsOnlyItsRetentionProvesItsOffers(t *testing.T) {
 				configure(i, cfg)
 				whole := *cfg.Engine.Finality
 				proof := func(ctx context.Context, h *chain.Header) ([]byte, error) {
-					if newest, _ := stm.Query(ctx, whole.Height); h.BlockNo()+retain <= newest {
+					if newest := stm.Peek(ctx, whole.Height); h.BlockNo()+retain <= newest {
 						return nil, light.ErrNotFound
 					}
 					return whole.Proof(ctx, h)

@@ -108,13 +108,12 @@ func (l *liars) answer(cfg *config, protocol string, respond responder) {
 			_ = respond(ctx, conn) // the victim may end the session
 			return nil
 		}
-		_ = stm.Do(ctx, func(tx *stm.Tx) error { l.jobs.Set(tx, append(slices.Clip(l.jobs.Get(tx)), job)); return nil })
+		stm.Commit(ctx, func(tx *stm.Tx) { l.jobs.Set(tx, append(slices.Clip(l.jobs.Get(tx)), job)) })
 	}}
 }
 
 func (l *liars) running(ctx context.Context, i int) *coinNode {
-	n, _ := stm.Query(ctx, func(tx *stm.Tx) *coinNode { return l.Running(tx, i) })
-	return n
+	return stm.Peek(ctx, func(tx *stm.Tx) *coinNode { return l.Running(tx, i) })
 }
 
 // claimPruned makes node i say that its oldest block is far ahead, and share no chain.
@@ -144,7 +143,7 @@ func (l *liars) showTipOf(i int, cfg *config) {
 	l.answer(cfg, "snapshot-parts", func(ctx context.Context, conn p2p.Conn) error {
 		return parts.Serve(ctx, conn, func(ctx context.Context, _ partQuestion) (partAnswer, error) {
 			n := l.running(ctx, i)
-			tip, _ := stm.Query(ctx, n.Tip) // never waits
+			tip := stm.Peek(ctx, n.Tip)
 			h, err := n.Chain().At(ctx, tip.BlockNo)
 			if err != nil {
 				return partAnswer{}, err

@@ -105,7 +105,7 @@ func (c *cluster) tune(i int, cfg *config, engine *catalog.EngineConfig) {
 		if c.entry.Traits.Merges {
 			e.Height = 0
 		}
-		if s, _ := stm.Query(ctx, c.statusOf(i)); s.voting { // otherwise it only relays
+		if s := stm.Peek(ctx, c.statusOf(i)); s.voting { // otherwise it only relays
 			c.sign(position{i, e.Epoch, e.Height, e.Round, e.Step}, e.Body)
 		}
 	}

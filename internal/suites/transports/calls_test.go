@@ -190,6 +190,5 @@ func TestCallsResumeAfterASilence(t *testing.T) {
 
 // hasDropped asks a, since b dials again at once.
 func (c *callers) hasDropped(ctx context.Context) bool {
-	dropped, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return len(c.a.Connected(tx)) == 0 }) // it does not wait
-	return dropped
+	return stm.Peek(ctx, func(tx *stm.Tx) bool { return len(c.a.Connected(tx)) == 0 })
 }

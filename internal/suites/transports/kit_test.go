@@ -179,10 +179,7 @@ func closeWith(s *registry.Scope, c io.Closer) error {
 func await(ctx context.Context, what string, holds func(*stm.Tx) bool) error {
 	ctx, cancel := env.WithTimeout(ctx, patience)
 	defer cancel()
-	err := stm.Do(ctx, func(tx *stm.Tx) error {
-		tx.Check(holds(tx))
-		return nil
-	})
+	err := stm.Await(ctx, func(tx *stm.Tx) bool { return holds(tx) })
 	if err != nil {
 		return fmt.Errorf("waiting for %s: %w", what, err)
 	}

@@ -54,10 +54,7 @@ func (p *proxy) forward(ctx context.Context, from, to net.Conn) error {
 	buffer := make([]byte, 64<<10)
 	for {
 		n, readErr := from.Read(buffer)
-		err := stm.Do(ctx, func(tx *stm.Tx) error {
-			tx.Check(!p.paused.Get(tx))
-			return nil
-		})
+		err := stm.Await(ctx, func(tx *stm.Tx) bool { return !p.paused.Get(tx) })
 		if err != nil {
 			return err
 		}

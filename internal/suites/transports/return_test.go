@@ -71,9 +71,8 @@ func (t *team) answer(ctx context.Context, c p2p.Conn) error {
 }
 
 func increment(ctx context.Context, n *stm.Var[int]) {
-	_ = stm.Do(ctx, func(tx *stm.Tx) error { // it does not wait
+	stm.Commit(ctx, func(tx *stm.Tx) {
 		n.Set(tx, n.Get(tx)+1)
-		return nil
 	})
 }
 

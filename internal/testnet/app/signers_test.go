@@ -74,9 +74,8 @@ func startFourOfFive(ctx context.Context, s *registry.Scope, a *App, protocol ca
 			return nil, err
 		}
 	}
-	return n, stm.Do(ctx, func(tx *stm.Tx) error {
-		tx.Check(n.Core.Tip(tx).BlockNo >= 4 && (n.finality == nil || n.finality.Height(tx) >= 4))
-		return nil
+	return n, stm.Await(ctx, func(tx *stm.Tx) bool {
+		return n.Core.Tip(tx).BlockNo >= 4 && (n.finality == nil || n.finality.Height(tx) >= 4)
 	})
 }
 

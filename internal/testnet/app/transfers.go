@@ -27,7 +27,7 @@ func (n *Node) submit(ctx context.Context, raws [][]byte) []error {
 			fresh, places = append(fresh, raw), append(places, i)
 		}
 	}
-	before, _ := stm.Query(ctx, n.Core.Tip) // fails only with ctx, and then so does the submission
+	before := stm.Peek(ctx, n.Core.Tip)
 	for i, r := range n.admit(ctx, fresh) {
 		if errors.Is(r.Err, mempool.ErrMalformed) || errors.Is(r.Err, mempool.ErrRefused) {
 			r.Err = &api.InvalidError{Reason: reason(r.Err)}

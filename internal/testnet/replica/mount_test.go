@@ -27,11 +27,11 @@ type mounting struct {
 }
 
 func add(ctx context.Context, v *stm.Var[int], more int) {
-	_ = stm.Do(ctx, func(tx *stm.Tx) error { v.Set(tx, v.Get(tx)+more); return nil })
+	stm.Commit(ctx, func(tx *stm.Tx) { v.Set(tx, v.Get(tx)+more) })
 }
 
 func awaitCount(t *testing.T, ctx context.Context, v *stm.Var[int], want int) {
-	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(v.Get(tx) == want); return nil }))
+	require.NoError(t, stm.Await(ctx, func(tx *stm.Tx) bool { return v.Get(tx) == want }))
 }
 
 func (m *mounting) app(t *testing.T) *app.App {

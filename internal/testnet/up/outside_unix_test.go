@@ -26,7 +26,7 @@ func signalChild(ctx context.Context, n *network, signal syscall.Signal) error {
 	if err := syscall.Kill(nodes[0].PID, signal); err != nil {
 		return err
 	}
-	return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(n.Node(tx, 0).State == cluster.Stopped); return nil })
+	return stm.Await(ctx, func(tx *stm.Tx) bool { return n.Node(tx, 0).State == cluster.Stopped })
 }
 
 func oneChild() Options {

@@ -83,10 +83,7 @@ func idle(ctx context.Context, _ p2p.Conn) error {
 
 // hang ignores the end of ctx, and returns once released is true.
 func hang(ctx context.Context, released *stm.Var[bool]) error {
-	return stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error {
-		tx.Check(released.Get(tx))
-		return nil
-	})
+	return stm.Await(env.WithoutCancel(ctx), released.Get)
 }
 
 func tendermint(t *testing.T) catalog.Entry {

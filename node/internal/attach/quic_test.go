@@ -92,11 +92,11 @@ func (u *unread) Goal() func(context.Context) error {
 			return fmt.Errorf("%d sides are blocked, want %d", blocked, unreadSides)
 		}
 		tip := u.nodes[0].Load().Tip
-		before, _ := stm.Query(ctx, tip)
+		before := stm.Peek(ctx, tip)
 		if err := env.Sleep(ctx, 20*u.genesis.SlotLength); err != nil {
 			return err
 		}
-		if after, _ := stm.Query(ctx, tip); after.BlockNo < before.BlockNo+18 {
+		if after := stm.Peek(ctx, tip); after.BlockNo < before.BlockNo+18 {
 			return fmt.Errorf("the chain has grown from %d to %d in 20 slots", before.BlockNo, after.BlockNo)
 		}
 		return nil

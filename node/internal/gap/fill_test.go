@@ -51,7 +51,7 @@ func TestOnlyMissingBlocksAreAdded(t *testing.T) {
 			tip.Store(ctx, height)
 			return nil
 		})
-		open, _ = stm.Query(ctx, g.Open)
+		open = stm.Peek(ctx, g.Open)
 		return err
 	}).Err)
 	require.Equal(t, []byte{2, 3}, added)

@@ -89,7 +89,7 @@ func plainRetry() workload {
 		values := 0
 		r.measure(ctx, 1, func() {
 			values++
-			commit(ctx, func(tx *stm.Tx) { sent.Set(tx, values) })
+			stm.Commit(ctx, func(tx *stm.Tx) { sent.Set(tx, values) })
 			for i := range idleAt {
 				for idleAt[i].Load() < int64(values) {
 					r.settle(ctx)

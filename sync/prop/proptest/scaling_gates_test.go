@@ -13,7 +13,7 @@ func handedOver(name string, open func() (acquire operation, release func(*stm.T
 	w := idleReceivers(name, func(ctx context.Context) (send, recv operation) {
 		acquire, release := open()
 		check(acquire(ctx))
-		return func(ctx context.Context) error { commit(ctx, release); return nil }, acquire
+		return func(ctx context.Context) error { stm.Commit(ctx, release); return nil }, acquire
 	})
 	w.name = name + ": n waiters, one round trip"
 	return w
@@ -43,10 +43,10 @@ func gateWorkloads() []workload {
 		}},
 		{"gate.LeakyBucket: n wait until it is empty, one top-up", func(ctx context.Context, r *trial) {
 			b := gate.NewLeakyBucket(time.Hour, 8)
-			topUp := func() { commit(ctx, func(tx *stm.Tx) { b.TopUp(tx, 1) }) }
+			topUp := func() { stm.Commit(ctx, func(tx *stm.Tx) { b.TopUp(tx, 1) }) }
 			topUp()
 			r.crowd(ctx, r.n, func(ctx context.Context, _ int) error {
-				return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(b.Empty(tx)); return nil })
+				return stm.Await(ctx, func(tx *stm.Tx) bool { return b.Empty(tx) })
 			})
 			r.measure(ctx, 1, topUp)
 		}},
@@ -60,7 +60,7 @@ func latchWorkload(ctx context.Context, r *trial) {
 		return func(ctx context.Context) error {
 			for range r.n {
 				r.settle(ctx)
-				commit(ctx, l.CountDown)
+				stm.Commit(ctx, l.CountDown)
 			}
 			return nil
 		}, func(ctx context.Context) error { return stm.Do(ctx, l.Wait) }
@@ -72,7 +72,7 @@ func leasesWorkload(ctx context.Context, r *trial) {
 	replace := func() {
 		key = (key + 1) % r.n
 		old := held[key]
-		commit(ctx, func(tx *stm.Tx) {
+		stm.Commit(ctx, func(tx *stm.Tx) {
 			if l.Held(tx)(key) {
 				l.Release(tx, old)
 			}

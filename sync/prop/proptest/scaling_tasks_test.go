@@ -53,7 +53,7 @@ func taskWorkloads() []workload {
 			started := stm.NewVar(0)
 			lastWins := func(ctx context.Context) (int, error) {
 				var nth int
-				commit(ctx, func(tx *stm.Tx) { nth = started.Get(tx) + 1; started.Set(tx, nth) })
+				stm.Commit(ctx, func(tx *stm.Tx) { nth = started.Get(tx) + 1; started.Set(tx, nth) })
 				if nth == n {
 					return 1, nil
 				}
@@ -71,7 +71,7 @@ func taskWorkloads() []workload {
 			started := gate.NewLatch(n) // so that the tasks block at every n
 			for range n {
 				s.Go("task", func(ctx context.Context) error {
-					commit(ctx, started.CountDown)
+					stm.Commit(ctx, started.CountDown)
 					_ = untilCancelled(ctx)
 					return errors.New("clean-up failed")
 				})
@@ -105,7 +105,7 @@ func dumpWorkload(ctx context.Context, r *trial) {
 			for range r.n {
 				v := registry.Owned(s, stm.NewVar(false))
 				s.Go("task", func(ctx context.Context) error {
-					return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(v.Get(tx)); return nil })
+					return stm.Await(ctx, v.Get)
 				})
 			}
 			return nil

@@ -52,7 +52,7 @@ func (r *trial) crowd(ctx context.Context, tasks int, step func(ctx context.Cont
 	started := stm.NewVar(0)
 	for i := range tasks {
 		r.scope.Go("waiter", func(ctx context.Context) error {
-			commit(ctx, func(tx *stm.Tx) { started.Set(tx, started.Get(tx)+1) })
+			stm.Commit(ctx, func(tx *stm.Tx) { started.Set(tx, started.Get(tx)+1) })
 			for ctx.Err() == nil {
 				if err := step(ctx, i); err != nil && ctx.Err() == nil {
 					return err
@@ -95,10 +95,6 @@ func check(err error) {
 }
 
 func errOf[T any](_ T, err error) error { return err }
-
-func commit(ctx context.Context, f func(tx *stm.Tx)) {
-	check(stm.Do(ctx, func(tx *stm.Tx) error { f(tx); return nil }))
-}
 
 // simulatedCost returns the steps and the allocated bytes per operation, set-up included.
 func simulatedCost(t *testing.T, w workload, n int) (steps, bytes float64) {

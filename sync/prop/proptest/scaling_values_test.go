@@ -96,7 +96,7 @@ func queueWorkloads() []workload {
 			return func(ctx context.Context) error {
 				place, err := stm.Atomically(ctx, q.Reserve)
 				if err == nil {
-					commit(ctx, func(tx *stm.Tx) { place.Fill(tx, 1) })
+					stm.Commit(ctx, func(tx *stm.Tx) { place.Fill(tx, 1) })
 				}
 				return err
 			}, receiving(q)
@@ -156,12 +156,12 @@ func cellWorkloads() []workload {
 
 func watching(ctx context.Context, w *cell.Watch[int]) operation {
 	reader := w.Reader()
-	commit(ctx, reader.Skip)
+	stm.Commit(ctx, reader.Skip)
 	return receiving(reader)
 }
 
 func subscribed(ctx context.Context, t *topic.Topic[int]) (recv operation) {
-	commit(ctx, func(tx *stm.Tx) { recv = receiving(t.Subscribe(tx, 8)) })
+	stm.Commit(ctx, func(tx *stm.Tx) { recv = receiving(t.Subscribe(tx, 8)) })
 	return recv
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
 	"github.com/synodkit/synod/sync/prop/proptest"
 )
@@ -20,7 +21,7 @@ func turnsErrors(seeds uint64, wrap func(enter, leave lockCall) (lockCall, lockC
 		_, err := simulate(seed, func(ctx context.Context) error {
 			l := gate.NewRWLock()
 			enter, leave := wrap(l.Lock, func(ctx context.Context) error {
-				commit(ctx, l.Unlock)
+				stm.Commit(ctx, l.Unlock)
 				return nil
 			})
 			return proptest.Turns(ctx, enter, leave)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -63,7 +62,7 @@ func (s lazyStore) Apply(ctx context.Context, b *store.Batch, d store.Durability
 		return s.Store.Apply(ctx, b, d)
 	}
 	defer func() { // never waits, so it cannot fail
-		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { s.writing.Set(tx, false); return nil })
+		stm.Commit(ctx, func(tx *stm.Tx) { s.writing.Set(tx, false) })
 	}()
 	return s.applyAfter(ctx, list, b, d)
 }

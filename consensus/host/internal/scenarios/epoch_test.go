@@ -217,7 +217,7 @@ func TestStatusHasNoLeaderBetweenEpochs(t *testing.T) {
 		var between host.Status
 		n.nodes[1].config.Events = func(ctx context.Context, e host.Event) {
 			if e.Kind == host.EventEpoch && e.Epoch == 1 {
-				between, _ = stm.Query(ctx, n.nodes[1].Status)
+				between = stm.Peek(ctx, n.nodes[1].Status)
 			}
 		}
 		n.start(0, 1, 2, 3)

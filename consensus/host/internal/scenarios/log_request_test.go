@@ -45,8 +45,8 @@ func TestLogDefersSnapshotsAndTakesThemOnRequest(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		replica, _ := stm.Query(ctx, func(tx *stm.Tx) *host.Replica { return n.Replica(tx, 0) })
-		status := func() host.Status { s, _ := stm.Query(ctx, replica.Status); return s }
+		replica := stm.Peek(ctx, func(tx *stm.Tx) *host.Replica { return n.Replica(tx, 0) })
+		status := func() host.Status { s := stm.Peek(ctx, replica.Status); return s }
 		write := func(count int) {
 			for range count {
 				_, err := log.ProposeInTerm(ctx, status().Round, nil)

@@ -337,7 +337,7 @@ func TestRestartedMembersTakeASnapshotInCommon(t *testing.T) {
 				apps[2].saveTime = 15 * time.Second // it skips the snapshots that node 1 keeps
 				err := errors.Join(n.Reach(ctx, 11, 0, 1, 2), n.Stop(ctx, 0), env.Sleep(ctx, time.Minute))
 				if err == nil && !persistent {
-					replica, _ := stm.Query(ctx, func(tx *stm.Tx) *host.Replica { return n.Replica(tx, 2) }) // it does not wait
+					replica := stm.Peek(ctx, func(tx *stm.Tx) *host.Replica { return n.Replica(tx, 2) })
 					_, err = replica.Snapshot(ctx)
 				}
 				return errors.Join(err, n.Stop(ctx, 1, 2), n.Start(ctx, 1, 2, 3), n.Reach(ctx, 16, 3))

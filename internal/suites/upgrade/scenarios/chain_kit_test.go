@@ -128,7 +128,7 @@ func (n *chainNode) start() (err error) {
 func (n *chainNode) height() chain.BlockNo { return query(n.world, n.Tip).BlockNo }
 
 func (n *chainNode) reach(height chain.BlockNo) {
-	err := await(n.world.within(2*time.Minute), func(tx *stm.Tx) bool { return n.Tip(tx).BlockNo >= height })
+	err := stm.Await(n.world.within(2*time.Minute), func(tx *stm.Tx) bool { return n.Tip(tx).BlockNo >= height })
 	n.world.NoError(err, "%s does not reach block %d", n.name, height)
 }
 

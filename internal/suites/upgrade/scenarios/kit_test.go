@@ -59,13 +59,6 @@ func (w *world) within(d time.Duration) context.Context {
 
 func (w *world) soon() context.Context { return w.within(time.Minute) }
 
-func await(ctx context.Context, condition func(*stm.Tx) bool) error {
-	return stm.Do(ctx, func(tx *stm.Tx) error {
-		tx.Check(condition(tx))
-		return nil
-	})
-}
-
 func raise(ctx context.Context, signal *stm.Var[bool]) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		signal.Set(tx, true)
@@ -98,7 +91,7 @@ func (w *world) launch(id p2p.PeerID, open func(context.Context, *registry.Scope
 			if err := open(ctx, s, network); err != nil {
 				return err
 			}
-			return errors.Join(raise(ctx, opened), await(ctx, func(*stm.Tx) bool { return false }))
+			return errors.Join(raise(ctx, opened), stm.Await(ctx, func(*stm.Tx) bool { return false }))
 		}), nil
 	})
 	return process{w, task}, stm.Do(w.soon(), func(tx *stm.Tx) error {

@@ -52,7 +52,7 @@ func (w *world) runProtocol(p host.Protocol) []*chainNode {
 
 func (n *chainNode) finalizeNewBlocks() {
 	goal := n.height() + 5
-	n.world.NoError(await(n.world.within(3*time.Minute), func(tx *stm.Tx) bool { return n.Finalized(tx).BlockNo >= goal }))
+	n.world.NoError(stm.Await(n.world.within(3*time.Minute), func(tx *stm.Tx) bool { return n.Finalized(tx).BlockNo >= goal }))
 }
 
 // restore gives a stopped node a copy of another store.

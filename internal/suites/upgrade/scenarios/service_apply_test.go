@@ -46,7 +46,7 @@ type notifyingBank struct {
 }
 
 func (b notifyingBank) Apply(ctx context.Context, index uint64, d deposit) (int, error) {
-	if err := await(ctx, b.worker.Get); err != nil {
+	if err := stm.Await(ctx, b.worker.Get); err != nil {
 		return 0, err
 	}
 	return b.bank.Apply(ctx, index, d)

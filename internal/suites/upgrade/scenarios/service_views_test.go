@@ -90,7 +90,7 @@ func TestViewFuncMayCleanUpWhenItIsSaved(t *testing.T) {
 func TestOpenSnapshotMayWaitForOpenToReturn(t *testing.T) {
 	checkBackup(t, func(m *member) machine {
 		return viewingBank{m.bank, func(ctx context.Context) (service.View, error) {
-			if err := await(ctx, m.opened.Get); err != nil {
+			if err := stm.Await(ctx, m.opened.Get); err != nil {
 				return nil, err
 			}
 			return m.bank.OpenSnapshot(ctx)

@@ -93,7 +93,7 @@ func FuzzClient(f *testing.F) {
 			require.LessOrEqual(t, env.Now(ctx).Sub(began), testKind.Within)
 			p.stream.Reset(p2p.CodeShutdown)
 			require.NoError(t, env.Sleep(ctx, time.Second))
-			lines, _ := stm.Query(ctx, p.endpoint.lobby.lines.Len)
+			lines := stm.Peek(ctx, p.endpoint.lobby.lines.Len)
 			require.Equal(t, 1, lines, "only the line to the node itself is kept")
 		})
 	})

@@ -79,8 +79,8 @@ func TestUnfinishedQuestionsTakeNoRoomFromWholeOnes(t *testing.T) {
 		require.NoError(t, e.arriving.Acquire(ctx, arrivingBytesMax-spare)) // as other peers would
 		held := func() (arriving, whole int) {
 			require.NoError(t, env.Sleep(ctx, time.Microsecond))
-			arriving, _ = stm.Query(ctx, e.arriving.Free)
-			whole, _ = stm.Query(ctx, e.public.Free)
+			arriving = stm.Peek(ctx, e.arriving.Free)
+			whole = stm.Peek(ctx, e.public.Free)
 			return spare - arriving, publicBytesMax - whole
 		}
 
@@ -130,7 +130,7 @@ func TestNextStreamOfAPeerEndsItsEarlierOne(t *testing.T) {
 		})
 		require.NoError(t, env.Sleep(ctx, time.Microsecond))
 		require.Zero(t, p.reserved(ctx))
-		gone, _ := stm.Query(ctx, p.stream.Gone)
+		gone := stm.Peek(ctx, p.stream.Gone)
 		require.Error(t, gone)
 	})
 }
@@ -144,7 +144,7 @@ func TestEndedStreamHoldsOnlyTheBytesOfItsRunningReplies(t *testing.T) {
 		require.Equal(t, testKind.AnswerBytes+taskBytes, p.reserved(ctx))
 		require.NoError(t, env.Sleep(ctx, time.Millisecond))
 		require.Zero(t, p.reserved(ctx))
-		peers, _ := stm.Query(ctx, p.endpoint.serving.Len)
+		peers := stm.Peek(ctx, p.endpoint.serving.Len)
 		require.Zero(t, peers)
 	})
 }

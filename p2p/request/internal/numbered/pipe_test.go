@@ -71,6 +71,6 @@ func (p *pipe) send(frames ...frame) {
 
 // reserved returns how many of the bytes for public peers are taken.
 func (p *pipe) reserved(ctx context.Context) int {
-	free, _ := stm.Query(ctx, func(tx *stm.Tx) int { return p.endpoint.public.Free(tx) + p.endpoint.arriving.Free(tx) })
+	free := stm.Peek(ctx, func(tx *stm.Tx) int { return p.endpoint.public.Free(tx) + p.endpoint.arriving.Free(tx) })
 	return publicBytesMax + arrivingBytesMax - free
 }

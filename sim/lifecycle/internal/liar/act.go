@@ -47,7 +47,7 @@ type delivery struct {
 func (a *Act) Run(ctx context.Context, d time.Duration) error {
 	m := a.Liar
 	m.lies.Store(ctx, a.Lies)
-	defer m.lies.Store(env.WithoutCancel(ctx), Lies{})
+	defer m.lies.Store(ctx, Lies{})
 	for end := env.Now(ctx).Add(d); env.Now(ctx).Before(end); {
 		heard, err := m.listen(ctx, env.Now(ctx).Add(a.Timeout/4))
 		if err != nil {
