@@ -10,6 +10,8 @@
 //
 // # Limits
 //
-// Importing this package links every protocol, the model checker and the simulator. A program that
-// needs one protocol calls catalog.Of instead.
+// Importing this package links every protocol. A program that needs one protocol calls catalog.Of instead.
+//
+// The entries have no Check, which would link the model checker and the simulator into every node.
+// examples/assure verifies these protocols. So does assure.Of(jolteon.Spec()).Check in a program of your own.
 package builtin

@@ -7,8 +7,9 @@
 // A Tree is every Go file of the module, parsed once. A Rule looks at packages,
 // files or syntax nodes and reports Findings, each of which names the file and
 // line, what is wrong and what to write instead. The Policy is data, floors.txt:
-// which floor a package stands on, which third-party modules it may import, and
-// the named exceptions to each rule, every one with its reason.
+// which floor a package stands on, which third-party modules it may import, what
+// it must not link even indirectly, and the named exceptions to each rule, every
+// one with its reason.
 //
 // An exception that no longer excuses anything is itself a finding, so the list
 // only grows on purpose.

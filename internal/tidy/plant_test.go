@@ -43,7 +43,7 @@ func rulePlants() map[string][]plant {
 	all := map[string][]plant{}
 	for _, group := range []map[string][]plant{
 		importPlants(), goPlants(), worldPlants(), protocolPlants(), processPlants(), sizePlants(), methodsPlants(), docPlants(), prosePlants(), leaksPlants(), manualPlants(),
-		ifPlants(), commentLinePlants(), evidencePlants(),
+		ifPlants(), commentLinePlants(), evidencePlants(), denyPlants(),
 	} {
 		for rule, plants := range group {
 			all[rule] = append(all[rule], plants...)

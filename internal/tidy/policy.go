@@ -12,6 +12,7 @@ import (
 type Policy struct {
 	floors []floorLine
 	lists  map[string][]string
+	denied map[string][]string // by package, the patterns that it must not link
 	allows []*allowance
 }
 
@@ -33,7 +34,7 @@ type allowance struct {
 // ParsePolicy reads the format that the head of floors.txt describes. An
 // exception without a reason is an error.
 func ParsePolicy(text string) (*Policy, error) {
-	p := &Policy{lists: map[string][]string{}}
+	p := &Policy{lists: map[string][]string{}, denied: map[string][]string{}}
 	line := 0
 	for raw := range strings.Lines(text) {
 		line++
@@ -63,6 +64,11 @@ func (p *Policy) add(f []string, reason string, line int) error {
 			return fmt.Errorf("want: bind rule packages...")
 		}
 		p.lists[f[1]] = append(p.lists[f[1]], f[2:]...)
+	case "deny":
+		if len(f) < 3 {
+			return fmt.Errorf("want: deny package packages...")
+		}
+		p.denied[f[1]] = append(p.denied[f[1]], f[2:]...)
 	case "tests":
 		p.lists["tests"] = append(p.lists["tests"], f[1:]...)
 	case "allow":
@@ -120,6 +126,9 @@ func (p *Policy) line(dir string) *floorLine {
 func (p *Policy) Binds(rule, dir string) bool {
 	return slices.ContainsFunc(p.lists[rule], func(pattern string) bool { return covers(pattern, dir) })
 }
+
+// Denied returns the packages and families that a package must not import, directly or not.
+func (p *Policy) Denied(dir string) []string { return p.denied[dir] }
 
 // TestModules are the modules that only tests may import.
 func (p *Policy) TestModules() []string { return p.lists["tests"] }

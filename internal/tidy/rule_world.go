@@ -14,10 +14,10 @@ var worldNames = []struct {
 	names   []string
 	instead string
 }{
-	{"time", []string{"Now", "Since", "Until"}, "env.Now(ctx), or env.Time(tx) in a transaction"},
+	{"time", []string{"Now", "Since", "Until"}, "env.Now(ctx) or env.Since(ctx, t), or env.Time(tx) in a transaction"},
 	{"time", []string{"Sleep"}, "env.Sleep(ctx, d)"},
 	{"time", []string{"After", "AfterFunc", "NewTimer", "NewTicker", "Tick"}, "env.NewTimer(ctx, d), or env.Reached(tx, at) in a transaction"},
-	{"context", []string{"With*"}, "env.WithCancel, env.WithCancelCause, env.WithTimeout or env.WithoutCancel"},
+	{"context", []string{"With*"}, "env.WithCancel, env.WithCancelCause, env.WithTimeout, env.WithDeadline or env.WithoutCancel"},
 	{"context", []string{"AfterFunc"}, "env.AfterFunc"},
 	{"crypto/rand", nil, "an io.Reader parameter that the main fills"},
 	{"golang.org/x/sync/errgroup", nil, "registry.Run and (*registry.Scope).Go"},

@@ -5,7 +5,7 @@ import "strings"
 // Rules are all the rules of the house, cheapest to explain first.
 func Rules() []Rule {
 	return []Rule{
-		floorRule(), thirdPartyRule(), logicRule(), simRule(), helperRule(), gomodRule(),
+		floorRule(), denyRule(), thirdPartyRule(), logicRule(), simRule(), helperRule(), gomodRule(),
 		goRule(), worldRule(), sleepRule(), contextRule(), protocolRule(), processRule(), globalRule(),
 		fileRule(), functionRule(), methodsRule(), ifRule(), formatRule(),
 		docRule(), sectionRule(), commentRule(), readmeRule(), evidenceRule(), leaksRule(),
