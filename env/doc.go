@@ -8,7 +8,8 @@
 // simulation. Waiting for time is waiting in a transaction: [Reached] is a condition like any other, so a deadline can
 // be waited for together with a queue, a peer and a disk. [Sleep] and [Timer] are made of it. Nothing runs in the
 // background for a wait: the wake-up belongs to the parked transaction and goes away with it, whatever else ended the
-// wait. Any number of transactions may wait for one instant.
+// wait. Any number of transactions may wait for one instant. [Since], [WithTimeout] and [WithDeadline] replace the
+// standard library's functions of those names.
 //
 //	at := env.Now(ctx).Add(time.Second)
 //	x, err := stm.Query(ctx, func(tx *stm.Tx) int {

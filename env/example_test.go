@@ -16,15 +16,15 @@ func ExampleReached() {
 	ctx := context.Background()
 	inbox := stm.NewVar("")
 	at := env.Now(ctx).Add(time.Millisecond)
-	got, _ := stm.Query(ctx, func(tx *stm.Tx) string {
+	got, err := stm.Query(ctx, func(tx *stm.Tx) string {
 		if m := inbox.Get(tx); m != "" {
 			return m
 		}
 		tx.Check(env.Reached(tx, at))
 		return "nothing came"
 	})
-	fmt.Println(got)
-	// Output: nothing came
+	fmt.Println(got, err)
+	// Output: nothing came <nil>
 }
 
 // In a simulation an hour passes at once.

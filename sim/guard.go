@@ -60,7 +60,7 @@ func (g *guard) look(e *engine) {
 		}
 	}
 	if stack := g.realTimeout.Load(); stack != nil {
-		const what = "called context.WithTimeout or WithDeadline, whose timer runs in real time; use env.WithTimeout"
+		const what = "called context.WithTimeout or WithDeadline, whose timer runs in real time; use env.WithTimeout or env.WithDeadline"
 		e.fail(&EscapeError{Task: last.name, What: what, Stack: *stack})
 	}
 	if e.bubble && !now.Equal(g.now) {

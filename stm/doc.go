@@ -10,6 +10,9 @@
 // of several components compose: any function of a *Tx is a part of any transaction. [Var.Load] and [Var.Store] are
 // transactions of one read or one write.
 //
+// Three calls save the handling of an error that cannot occur. [Peek] and [Commit] run a body that cannot wait, with and
+// without a result. [Await] waits until a condition holds.
+//
 // [Tx.Retry] undoes the run and waits until something it has read changes; [Tx.Check] is Retry unless a condition holds.
 // Returning [ErrRetry] means the same and saves a panic. [OrElse] and [Select] try alternatives in order;
 // if all retry, the transaction waits for what any of them has read. [Try] is a part that can fail alone. [Watch] is a
@@ -83,6 +86,7 @@
 // Misuse panics: a Tx outside its function, as long as it has not been recycled (in debug mode it never is); Retry with
 // nothing read under a context that cannot end; a transaction inside the body of one that has reserved Vars, if it
 // writes one of them or comes to reserve some itself (in a simulation and in debug mode: any transaction inside any body).
+// A retry in the body of [Peek] or [Commit] panics in a simulation and in debug mode, and waits in production.
 //
 // # Limits
 //

@@ -190,10 +190,9 @@ func (j journal) flush(ctx context.Context, write func([]string) error) error {
 	}
 	written := 0
 	defer func() {
-		_ = stm.Do(context.WithoutCancel(ctx), func(tx *stm.Tx) error {
+		stm.Commit(ctx, func(tx *stm.Tx) {
 			j.busy.Set(tx, false)
 			j.pending.Set(tx, j.pending.Get(tx)[written:])
-			return nil
 		})
 	}()
 	if err := write(batch); err != nil {

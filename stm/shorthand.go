@@ -14,7 +14,7 @@ import (
 func Peek[T any](ctx context.Context, q func(tx *Tx) T) T {
 	if isChecked(ctx) {
 		result, _ := Query(ctx, func(tx *Tx) T { // only a wait can fail
-			defer tx.refuseRetry()
+			defer refuseRetry(tx)
 			return q(tx)
 		})
 		return result
@@ -48,7 +48,7 @@ func Await(ctx context.Context, holds func(tx *Tx) bool) error {
 func isChecked(ctx context.Context) bool { return seam.From(ctx) != nil || debugging.Load() != nil }
 
 // refuseRetry is deferred by a body that must not wait, and turns its retry into a panic.
-func (tx *Tx) refuseRetry() {
+func refuseRetry(tx *Tx) {
 	if tx.end != retried {
 		return
 	}

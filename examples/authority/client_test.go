@@ -21,10 +21,7 @@ import (
 // It is safe to repeat. The client must be the only user of its key, and sign only p for p's nonce.
 func pay(ctx context.Context, n *Node, p Payment, raw []byte) (paid bool, err error) {
 	_, refusal := n.Pool.Submit(ctx, raw)
-	at, err := stm.Query(ctx, n.Chain.Selection) // after Submit, since the payment can run meanwhile
-	if err != nil {
-		return false, err
-	}
+	at := stm.Peek(ctx, n.Chain.Selection) // after Submit, since the payment can run meanwhile
 	account, _ := at.State.Get(p.From)
 	if account.Nonce > p.Nonce {
 		return true, nil // whatever the pool has said

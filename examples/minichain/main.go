@@ -115,8 +115,7 @@ func serve(ctx context.Context, cfg node.Config[names, claim], up func(replica))
 			return err
 		}
 		network, err := libp2p.Bind(s, h.Value(), libp2p.Config{Refuse: func(p p2p.PeerID) bool {
-			refused, err := stm.Query(ctx, func(tx *stm.Tx) bool { return cfg.Peers.Refused(tx, p) })
-			return refused || err != nil
+			return stm.Peek(ctx, func(tx *stm.Tx) bool { return cfg.Peers.Refused(tx, p) })
 		}})
 		if err != nil {
 			return err

@@ -161,6 +161,6 @@ func checkDeadline(ctx context.Context, own *Ctx) {
 	d, ok := ctx.Deadline()
 	ownD, ownOK := own.Deadline()
 	if ok && !(ownOK && d.Equal(ownD)) {
-		panic("synod: context.WithTimeout or WithDeadline inside a simulation; use env.WithTimeout")
+		panic("synod: context.WithTimeout or WithDeadline inside a simulation; use env.WithTimeout or env.WithDeadline")
 	}
 }

@@ -84,6 +84,7 @@ func (c *vet) check() {
 	c.order()
 	c.mutations()
 	retryRule{c}.run()
+	noWaitRule{c}.run()
 	deferRule{c}.run()
 	c.flush()
 }

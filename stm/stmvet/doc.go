@@ -27,7 +27,7 @@
 //     a parameter of the body, unless its type says that it is a file, a connection or a response.
 //   - time: the clock, sleeping, timers, deadlines. In a body env.Time and env.Reached are these.
 //   - rand: math/rand, crypto/rand, uuid.New, env.Rand and env.Choose; not a generator that the body has made from a seed.
-//   - nested: stm.Atomically, Do, Query, Watch, Poll, Var.Load, and what begins a transaction of its own.
+//   - nested: stm.Atomically, Do, Query, Peek, Commit, Await, Watch, Poll, Var.Load, and what begins a transaction of its own.
 //   - wait: a function of a package beside stm that takes a context and no Tx: it may block, or begin a transaction.
 //   - rerun: a change of a captured variable that depends on what it held: x = append(x, ...), x++, x += ..., x = f(x),
 //     m[k] = ... and delete(m, k) if another run may choose another k, an atomic's Add, a write to a captured buffer. So
@@ -47,6 +47,8 @@
 //     is not sorted further down, itself or by a method or function of the same package. A simulation of it cannot be had again from its seed. Test files may.
 //   - retry: a body that compares the error of stm.Select, or of a primitive under sync, with stm.ErrRetry and then does
 //     something else than return it. The transaction waits anyway, so that code has no effect.
+//   - nowait: a call of stm.Peek or stm.Commit whose body uses Retry or Check, itself or in a function of the same
+//     package. No context could end that wait. An alternative of OrElse or Select may retry.
 //   - defer: a literal given to Scope.Go or Fork that defers the release of something taken before: a connection, a file, a
 //     stream, a permit, a lock or the count of a WaitGroup. A cancelled scope does not run the task, so that is lost.
 //     A registry.Handle is fine, and so is what the starting function releases too. Test files may.

@@ -20,6 +20,7 @@ const (
 	ruleEscape  = "escape"
 	ruleOrder   = "order"
 	ruleRetry   = "retry"
+	ruleNoWait  = "nowait"
 	ruleDefer   = "defer"
 	ruleExcuse  = "excuse"
 )
@@ -40,6 +41,7 @@ func rules() []struct{ name, holds string } {
 		{ruleEscape, "a *stm.Tx that is stored, returned, sent, or captured by what outlives the body"},
 		{ruleOrder, "in or out of a body: steps, sends and appends in the order of a map"},
 		{ruleRetry, "code that goes on after the ErrRetry of a primitive"},
+		{ruleNoWait, "tx.Retry or tx.Check in the body of stm.Peek or stm.Commit"},
 		{ruleDefer, "out of a body: a task that defers the release of what was taken before Go or Fork"},
 		{ruleExcuse, "a //stmvet:ok without a reason, or with nothing to excuse"},
 	}
@@ -75,6 +77,8 @@ func instead(rule string) string {
 		return "range over slices.Sorted(maps.Keys(m)), or a simulation is not the same again"
 	case ruleRetry:
 		return "return it, and make what should happen instead the next alternative of stm.Select"
+	case ruleNoWait:
+		return "use stm.Await, stm.Query or stm.Do, which a context can end"
 	case ruleDefer:
 		return "take it inside the task, or give it to the scope with registry.Acquire and release the handle"
 	case ruleWait:

@@ -7,7 +7,8 @@
 // An MVar is a queue of one, and a lock around a value: who takes it has it alone until he puts it back.
 //
 // A Promise is fulfilled at most once and read any number of times. If whoever made it goes away, it is abandoned, and
-// those who wait get an error instead of waiting for ever; [Promise.Fulfil] sees to that.
+// those who wait get an error instead of waiting for ever; [Promise.Fulfil] sees to that. [Promise.Await] waits as a part of
+// a transaction, and [Promise.Wait] outside of one.
 //
 // A Watch keeps the newest value. Each [Reader] sees the newest that it has not seen: it may skip values, never goes
 // back, and never misses the last one, also if the Watch is closed right after it.

@@ -28,6 +28,8 @@ func Fault(ctx context.Context, site string) error         { return nil }
 func WithoutCancel(ctx context.Context) context.Context    { return ctx }
 func AfterFunc(ctx context.Context)                        {}
 func WithTimeout(ctx context.Context)                      {}
+func WithDeadline(ctx context.Context)                     {}
+func Since(ctx context.Context)                            {}
 func WithCancel(ctx context.Context)                       {}
 func WithCancelCause(ctx context.Context)                  {}
 func WithFaults(ctx context.Context)                       {}

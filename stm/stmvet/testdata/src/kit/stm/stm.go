@@ -46,6 +46,10 @@ func Do(ctx context.Context, f func(*Tx) error) error { return f(&Tx{}) }
 func Atomically[T any](ctx context.Context, f func(*Tx) (T, error)) (T, error) { return f(&Tx{}) }
 func Query[T any](ctx context.Context, q func(*Tx) T) (T, error)               { return q(&Tx{}), nil }
 
+func Peek[T any](ctx context.Context, q func(*Tx) T) T      { return q(&Tx{}) }
+func Commit(ctx context.Context, f func(*Tx))               { f(&Tx{}) }
+func Await(ctx context.Context, holds func(*Tx) bool) error { return nil }
+
 func Poll[T any](ctx context.Context, q func(*Tx) T) (T, *Waiter, error) { return q(&Tx{}), nil, nil }
 
 func Watch[T comparable](ctx context.Context, q func(*Tx) T) iter.Seq2[T, error] { return nil }

@@ -16,6 +16,8 @@ func bad(ctx context.Context, clock env.Clock, t *time.Timer) {
 		time.AfterFunc(1, func() {})       // want `time.AfterFunc`
 		t.Stop()                           // want `Timer.Stop`
 		_ = env.Now(ctx)                   // want `env.Now`
+		env.Since(ctx)                     // want `env.Since.*\[time\]`
+		env.WithDeadline(ctx)              // want `env.WithDeadline.*\[time\]`
 		_ = clock.Now()                    // want `Clock.Now`
 		_ = env.Sleep(ctx, 1)              // want `env.Sleep`
 		_, _ = context.WithTimeout(ctx, 1) // want `context.WithTimeout`
