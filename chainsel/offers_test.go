@@ -143,7 +143,7 @@ func TestSlowPassOutlastsItsCallerAndStaysOnOffer(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		grow(6)
 		require.Equal(t, 1, served(t)(c.OpenSnapshot(ctx, 0)))
-		require.Equal(t, 10*time.Second, env.Now(ctx).Sub(start), "one pass serves both calls")
+		require.Equal(t, 10*time.Second, env.Since(ctx, start), "one pass serves both calls")
 
 		const offered = 10*time.Second + 2*time.Minute + 40*time.Second
 		sleepUntil(offered - 1)
@@ -167,11 +167,11 @@ func TestPassesForNamedBlocksRestAndDelayNoOffer(t *testing.T) {
 		start := env.Now(ctx)
 		served(t)(c.OpenSnapshotAt(ctx, 1))
 		served(t)(c.OpenSnapshotAt(ctx, 2))
-		require.Equal(t, (10+40+10)*time.Second, env.Now(ctx).Sub(start))
+		require.Equal(t, (10+40+10)*time.Second, env.Since(ctx, start))
 		grow(4)
 		start = env.Now(ctx)
 		require.Equal(t, 3, served(t)(c.OpenSnapshot(ctx, 0)))
-		require.Equal(t, 10*time.Second, env.Now(ctx).Sub(start))
+		require.Equal(t, 10*time.Second, env.Since(ctx, start))
 	})
 }
 

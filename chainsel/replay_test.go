@@ -47,7 +47,7 @@ func TestReplayChecksHeadersConcurrentlyAndBlamesTheFirst(t *testing.T) {
 		}
 		_, _, err := newChain(ctx, cfg)
 		require.ErrorContains(t, err, "block 17")
-		require.Equal(t, 5*time.Second, env.Now(ctx).Sub(start))
+		require.Equal(t, 5*time.Second, env.Since(ctx, start))
 	})
 }
 

@@ -176,7 +176,7 @@ func (nc *networkClock) readClock(ctx context.Context, peer p2p.PeerID) (r clock
 		asker, sent := clockProtocol().Start(ctx, c), env.Now(ctx)
 		answer, err := asker.Ask(clockMessage{})
 		r.theirs = time.UnixMilli(answer.UnixMilli)
-		r.ours = sent.Add(min(max(r.theirs.Sub(sent), 0), env.Now(ctx).Sub(sent)))
+		r.ours = sent.Add(min(max(r.theirs.Sub(sent), 0), env.Since(ctx, sent)))
 		_ = asker.Close() // the answer counts however the session ends
 		return err
 	})

@@ -23,7 +23,7 @@ type partReader struct {
 }
 
 func (r *partReader) ask(ctx context.Context, kind uint8, index uint64) (snapshotAnswer, error) {
-	if env.Now(ctx).Sub(r.began) > transferLimit(r.progress) {
+	if env.Since(ctx, r.began) > transferLimit(r.progress) {
 		return snapshotAnswer{}, statesync.ErrSlow
 	}
 	a, err := r.asker.Ask(snapshotQuestion{Kind: kind, Height: uint64(r.download.target.Block.Header.BlockNo()), Number: index})
@@ -66,7 +66,7 @@ func (r *partReader) approach(ctx context.Context) (uint64, error) {
 		if latest := d.staged.Load(ctx); latest > staged {
 			staged = latest
 			stagedAt = env.Now(ctx)
-		} else if env.Now(ctx).Sub(stagedAt) > time.Minute {
+		} else if env.Since(ctx, stagedAt) > time.Minute {
 			d.serving.Store(ctx, nil) // nobody is sending, so the turn may end
 		}
 	}

@@ -184,7 +184,7 @@ func TestAlarmDoesNotCutCloseShort(t *testing.T) {
 		require.NoError(t, second(s.Recv()))
 		began := env.Now(ctx)
 		require.ErrorIs(t, s.Close(time.Hour), os.ErrDeadlineExceeded)
-		require.Equal(t, time.Hour, env.Now(ctx).Sub(began))
+		require.Equal(t, time.Hour, env.Since(ctx, began))
 		return nil
 	})
 }
@@ -223,7 +223,7 @@ func TestOwnThrottlingDoesNotUseUpTheLimit(t *testing.T) {
 			}}
 			began := env.Now(ctx)
 			require.NoError(t, second(p2p.NewSession(ctx, patient(limit), table.Responder, p2p.Conn{Stream: stream}).Recv()))
-			require.Greater(t, env.Now(ctx).Sub(began), 2*limit)
+			require.Greater(t, env.Since(ctx, began), 2*limit)
 			return nil
 		})
 	}

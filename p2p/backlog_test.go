@@ -85,7 +85,7 @@ func (w workload) run(t *testing.T) (took time.Duration) {
 		s.Go("serve", func(ctx context.Context) error { return w.serve(ctx, theirs) })
 		began := env.Now(ctx)
 		err := w.fetch(ctx, mine)
-		took = env.Now(ctx).Sub(began)
+		took = env.Since(ctx, began)
 		return err
 	})
 	return took

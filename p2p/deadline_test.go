@@ -54,7 +54,7 @@ func TestEachWaitHasItsOwnLimitWhateverCameBefore(t *testing.T) {
 			}
 			began, limit := env.Now(ctx), limits[states[1]]
 			err := second(s.Recv())
-			took := env.Now(ctx).Sub(began)
+			took := env.Since(ctx, began)
 			return check(kind(err) == p2p.Timeout && took >= limit && took <= limit*5/4, "%v after %v: ended after %v by %v", states, delays, took, err)
 		})
 	}
@@ -89,7 +89,7 @@ func TestCloseWaitsForExactlyItsLimit(t *testing.T) {
 		mine, _ := p2ptest.Pipe(ctx)
 		began := env.Now(ctx)
 		require.ErrorIs(t, start(ctx, table.Initiator, mine).Close(time.Hour), os.ErrDeadlineExceeded)
-		require.Equal(t, time.Hour, env.Now(ctx).Sub(began))
+		require.Equal(t, time.Hour, env.Since(ctx, began))
 		return nil
 	})
 }
@@ -154,7 +154,7 @@ func TestLastMomentLasts100Milliseconds(t *testing.T) {
 		var probes []time.Time
 		s := start(ctx, table.Initiator, present{mine, func() { probes = append(probes, env.Now(ctx)) }})
 		require.Equal(t, p2p.Timeout, kind(ask(s, "")))
-		require.Equal(t, 100*time.Millisecond, env.Now(ctx).Sub(probes[0]))
+		require.Equal(t, 100*time.Millisecond, env.Since(ctx, probes[0]))
 		return nil
 	})
 }

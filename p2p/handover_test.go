@@ -86,7 +86,7 @@ func TestSourceClosesOnlyOnceItsTaskHasLeftTheSession(t *testing.T) {
 		defer cancel()
 		require.ErrorIs(t, src.Close(short, 0), context.DeadlineExceeded)
 		_ = src.Close(ctx, 0)
-		require.Equal(t, time.Minute, env.Now(ctx).Sub(began))
+		require.Equal(t, time.Minute, env.Since(ctx, began))
 		return nil
 	})
 }

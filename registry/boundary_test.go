@@ -80,7 +80,7 @@ func TestRestartLeavesItsWindowExactlyAtTheEnd(t *testing.T) {
 					case 1:
 						return errBoom
 					case 2:
-						return errors.Join(errBoom, env.Sleep(ctx, secondFailure-env.Now(ctx).Sub(began)))
+						return errors.Join(errBoom, env.Sleep(ctx, secondFailure-env.Since(ctx, began)))
 					}
 					return nil
 				})

@@ -27,7 +27,7 @@ func TestServerPatternWaitsInASimulation(t *testing.T) {
 			waitForStop(ctx)
 			return nil
 		}, registry.WithOrderedStop(time.Second)))
-		require.Equal(t, time.Hour, env.Now(ctx).Sub(from))
+		require.Equal(t, time.Hour, env.Since(ctx, from))
 	})
 }
 
@@ -49,7 +49,7 @@ func TestRequestPatternSurvivesLateFailures(t *testing.T) {
 		request := func(ctx context.Context) error {
 			from := env.Now(ctx)
 			err := runRequest(ctx, slowToClose, func(err error) {
-				if errors.As(err, new(*registry.StuckError)) && env.Now(ctx).Sub(from) == time.Second {
+				if errors.As(err, new(*registry.StuckError)) && env.Since(ctx, from) == time.Second {
 					answers++
 				}
 			})

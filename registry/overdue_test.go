@@ -45,7 +45,7 @@ func TestParentWaitsForAnOverdueScopeAsForATask(t *testing.T) {
 			require.ErrorIs(t, runOverdue(ctx, nil), errBoom)
 			require.Contains(t, registry.Dump(s).Below[0].Site, "runOverdue")
 			return holdUntilClosed(s, doNothing, func(ctx context.Context) error {
-				require.Equal(t, time.Hour+time.Second, env.Now(ctx).Sub(began), "even a younger resource stays open")
+				require.Equal(t, time.Hour+time.Second, env.Since(ctx, began), "even a younger resource stays open")
 				return nil
 			})
 		}))
@@ -129,7 +129,7 @@ func TestOrderedStopKeepsAGraceShorterThanItsDefault(t *testing.T) {
 				return errBoom
 			}, registry.WithGrace(time.Millisecond), registry.WithOrderedStop(time.Second))
 			require.ErrorAs(t, err, new(*registry.StuckError))
-			require.Equal(t, time.Second+time.Millisecond, env.Now(ctx).Sub(began))
+			require.Equal(t, time.Second+time.Millisecond, env.Since(ctx, began))
 			return nil
 		}))
 	})
@@ -145,7 +145,7 @@ func TestGraceBeginsNoEarlierThanTheReturnOfTheBody(t *testing.T) {
 				return deafFor(time.Minute, nil)(ctx)
 			}, registry.WithGrace(time.Nanosecond))
 			require.ErrorAs(t, err, new(*registry.StuckError))
-			require.Equal(t, time.Minute+time.Nanosecond, env.Now(ctx).Sub(began))
+			require.Equal(t, time.Minute+time.Nanosecond, env.Since(ctx, began))
 			return nil
 		}))
 	})

@@ -20,7 +20,7 @@ func failAfter(ctx context.Context, rule registry.Restart, runs ...time.Duration
 	err = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		registry.Supervise(s, "daemon", rule, func(ctx context.Context) error {
 			if !failed.IsZero() {
-				waits = append(waits, env.Now(ctx).Sub(failed))
+				waits = append(waits, env.Since(ctx, failed))
 			}
 			if len(waits) == len(runs) {
 				return nil

@@ -159,7 +159,7 @@ func TestOrderedStopCancelsTheRestAtItsTimeout(t *testing.T) {
 					}
 					return s.Daemon(ctx, "server", draining("server", c.takes, &ended))
 				}, registry.WithOrderedStop(timeout), registry.WithGrace(c.grace))
-				took = env.Now(ctx).Sub(began)
+				took = env.Since(ctx, began)
 				return nil
 			})
 		})

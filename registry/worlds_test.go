@@ -70,7 +70,7 @@ func (p *randomProgram) delay() time.Duration {
 func (p *randomProgram) note(ctx context.Context, name string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.ends = append(p.ends, fmt.Sprintf("%s ends at %v, failed %t, stuck %t", name, env.Now(ctx).Sub(p.began),
+	p.ends = append(p.ends, fmt.Sprintf("%s ends at %v, failed %t, stuck %t", name, env.Since(ctx, p.began),
 		errors.Is(err, errBoom), errors.As(err, new(*registry.StuckError))))
 }
 

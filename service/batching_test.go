@@ -46,7 +46,7 @@ func TestReturningCallersShareABatch(t *testing.T) {
 			}
 			return struct{}{}, false
 		})
-		took := env.Now(w.ctx).Sub(began)
+		took := env.Since(w.ctx, began)
 		w.Less(table.batches, 3*rounds)
 		w.Equal(callers*rounds, table.applied)
 		w.LessOrEqual(took, (rounds+2)*tableRoundTrip, "callers have waited for a session")
@@ -67,6 +67,6 @@ func TestSessionsStartWhenProposalsOverlap(t *testing.T) {
 		w.ErrorIs(second(s.submit(impatient, nil)), ErrUncertain)
 		began := env.Now(w.ctx)
 		w.NoError(second(s.submit(w.ctx, nil)))
-		w.Equal(tableRoundTrip, env.Now(w.ctx).Sub(began), "an abandoned batch must not hold up the next")
+		w.Equal(tableRoundTrip, env.Since(w.ctx, began), "an abandoned batch must not hold up the next")
 	})
 }

@@ -46,7 +46,7 @@ func TestDeletionsSlowDownDeepInTheReserve(t *testing.T) {
 	simulate(t, 1, raft.Protocol(), func(w *world) {
 		q, began := w.quotaWithReserve(2*smallDiskBytes), env.Now(w.ctx)
 		w.NoError(q.admit(w.ctx, session.Batch{Commands: [][]byte{{}}}, false))
-		w.Equal(q.config.Timeout, env.Now(w.ctx).Sub(began))
+		w.Equal(q.config.Timeout, env.Since(w.ctx, began))
 	})
 }
 

@@ -24,7 +24,7 @@ func (n *Network) decided(ctx context.Context, height uint64, value []byte) erro
 	if r := n.history[height]; r != nil && !bytes.Equal(r.value, value) {
 		return fmt.Errorf("%w at height %d: %.32x and %.32x", ErrDisagreement, height, r.value, value)
 	}
-	n.history[height] = &record{value, env.Now(ctx).Sub(n.began)}
+	n.history[height] = &record{value, env.Since(ctx, n.began)}
 	return nil
 }
 
@@ -39,7 +39,7 @@ func (a *stopwatch) Prepare(ctx context.Context, _ uint64, bytes int) ([]byte, e
 }
 
 func (a *stopwatch) PrepareOn(ctx context.Context, _ [][]byte, _ int) ([]byte, error) {
-	return binary.Append(nil, binary.BigEndian, []int64{int64(env.Now(ctx).Sub(a.network.began)), env.Rand(ctx).Int64()})
+	return binary.Append(nil, binary.BigEndian, []int64{int64(env.Since(ctx, a.network.began)), env.Rand(ctx).Int64()})
 }
 
 func (*stopwatch) Validate(context.Context, uint64, []byte) error     { return nil }

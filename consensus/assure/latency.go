@@ -59,7 +59,7 @@ func (n *Network) TimeCalls(ctx context.Context, delays int, call func(*host.Log
 		}
 		began := env.Now(ctx)
 		if err = call(log); err == nil {
-			err = n.took(env.Now(ctx).Sub(began), delays)
+			err = n.took(env.Since(ctx, began), delays)
 		}
 	}
 	return err

@@ -43,7 +43,7 @@ func TestMemoryCheckPassesACycle(t *testing.T) {
 			if began.IsZero() {
 				began = env.Now(ctx)
 			}
-			held = make([]byte, env.Now(ctx).Sub(began)%cycle/(10*time.Microsecond))
+			held = make([]byte, env.Since(ctx, began)%cycle/(10*time.Microsecond))
 			return nil
 		},
 	})

@@ -107,7 +107,7 @@ func (w slowNetwork) run(s Suite, seed uint64, pace consensus.Pacemaker, judge f
 			if err != nil {
 				return fmt.Errorf("with %+v and %+v: %w", w, pace, err)
 			}
-			return judge(env.Now(ctx).Sub(began) / time.Duration(measured))
+			return judge(env.Since(ctx, began) / time.Duration(measured))
 		})
 	})
 }

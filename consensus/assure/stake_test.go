@@ -79,7 +79,7 @@ func (w *stakeWorld) slowBlocks(ctx context.Context, n *Network, blocks int) (sl
 	for i := 0; i < blocks && err == nil; i++ {
 		began := env.Now(ctx)
 		err = n.Reach(ctx, uint64(len(w.makers)+1), 1)
-		if env.Now(ctx).Sub(began) > timeout+timeout/8 {
+		if env.Since(ctx, began) > timeout+timeout/8 {
 			slow++
 		}
 	}

@@ -62,7 +62,7 @@ func TestLatency(t *testing.T) {
 		c := assure.Cluster{Protocol: withSlots(slots), Members: int(size[0]), Latency: delay, Configure: func(_ int, c *host.Config) {
 			c.Events = func(ctx context.Context, e host.Event) {
 				if times := at[e.Kind]; times != nil {
-					times[e.Height] = env.Now(ctx).Sub(c.Slots.Start)
+					times[e.Height] = env.Since(ctx, c.Slots.Start)
 				}
 			}
 		}}

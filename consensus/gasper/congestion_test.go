@@ -41,7 +41,7 @@ func TestPayloadsThatTakeSeveralSlots(t *testing.T) {
 				for height := uint64(1); height <= uint64(long.N(3, 20)) && err == nil; height++ {
 					err = n.Reach(ctx, height)
 				}
-				t.Logf("%s, %d members: %v", name, members, env.Now(ctx).Sub(began))
+				t.Logf("%s, %d members: %v", name, members, env.Since(ctx, began))
 				assert.NoError(t, err, name)
 				return nil
 			})

@@ -21,7 +21,7 @@ func ExampleNew() {
 		start := env.Now(ctx)
 		return assure.Cluster{Protocol: protocol, Members: 2}.Run(ctx, func(ctx context.Context, n *assure.Network) error {
 			err := n.Reach(ctx, 1)
-			fmt.Println("final after", env.Now(ctx).Sub(start).Round(time.Second))
+			fmt.Println("final after", env.Since(ctx, start).Round(time.Second))
 			return err
 		})
 	})

@@ -66,7 +66,7 @@ func TestGadgetTakesItsTimerAndTwoDelays(t *testing.T) {
 		made := env.Now(ctx).Add(3 * time.Second)
 		return c.Run(ctx, func(ctx context.Context, n *assure.Network) error {
 			err := n.Reach(ctx, 3)
-			took = env.Now(ctx).Sub(made)
+			took = env.Since(ctx, made)
 			return err
 		})
 	}).Err)

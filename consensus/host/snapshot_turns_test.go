@@ -33,7 +33,7 @@ func TestSourcesOfASnapshotTakeTurns(t *testing.T) {
 			var took time.Duration
 			ask := func(ctx context.Context, from consensus.ID, request []byte) ([]byte, error) {
 				if request[0] == askDecision { // all chunks have come
-					took = env.Now(ctx).Sub(began)
+					took = env.Since(ctx, began)
 				}
 				if request[0] == askDecision || from == "down" {
 					return nil, io.EOF
@@ -84,7 +84,7 @@ func TestSlowSourceCannotHoldASnapshotThatOthersHaveReplaced(t *testing.T) {
 		began := env.Now(ctx)
 		_, err = exchange.fetchFromAny(ctx, own, ask, vouch.Entry{Name: offers["slow"], Sources: []consensus.ID{"slow", "correct"}})
 		require.Error(t, err)
-		require.Less(t, env.Now(ctx).Sub(began), snapshotTurn+snapshotTimeout)
+		require.Less(t, env.Since(ctx, began), snapshotTurn+snapshotTimeout)
 		next, _ := exchange.survey(ctx, own, ask, 0)
 		require.Equal(t, offers["correct"], next.Name)
 

@@ -65,7 +65,7 @@ func TestPayloadUsesTheUplinks(t *testing.T) {
 			require.NoError(t, n.Reach(ctx, 4, 0))
 			began, before := env.Now(ctx), meters[0].ordered
 			require.NoError(t, n.Reach(ctx, 20, 0))
-			rate := float64(meters[0].ordered-before) / env.Now(ctx).Sub(began).Seconds()
+			rate := float64(meters[0].ordered-before) / env.Since(ctx, began).Seconds()
 			share := rate * float64(members-1) / float64(members*c.uplink)
 			t.Logf("%d members, %+v: %.0f%% of what the links allow", members, c, 100*share)
 			if share < 0.7 {
@@ -92,7 +92,7 @@ func TestCrashedLeaderCostsOneTimeoutAndCatchesUp(t *testing.T) {
 		require.NoError(t, n.Stop(ctx, 3))
 		began := env.Now(ctx)
 		require.NoError(t, n.Reach(ctx, 30, 0))
-		require.Less(t, env.Now(ctx).Sub(began), 3*time.Second, "at most one timeout for each of its two ranks")
+		require.Less(t, env.Since(ctx, began), 3*time.Second, "at most one timeout for each of its two ranks")
 		require.NoError(t, n.Stop(ctx))
 		require.NoError(t, n.Start(ctx, 1, 2, 3))
 		require.NoError(t, n.Reach(ctx, 36, 1, 2, 3))

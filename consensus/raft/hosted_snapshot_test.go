@@ -91,7 +91,7 @@ func TestWritesContinueWhileASnapshotIsSaved(t *testing.T) {
 		c.saveTime = 5 * time.Second
 		begin := env.Now(c.ctx)
 		l.write(60)
-		c.Less(env.Now(c.ctx).Sub(begin), time.Second)
+		c.Less(env.Since(c.ctx, begin), time.Second)
 		c.Equal(1, l.views)
 		o[0].stop().start().reaches(l)
 		c.wait(6 * time.Second)

@@ -67,7 +67,7 @@ func TestSilentServerGetsOneWindowAndHeartbeats(t *testing.T) {
 			for range 3 * unansweredMax {
 				c.NoError(s[0].Read(c.ctx))
 			}
-			c.LessOrEqual(s[2].messages, unansweredMax+int(env.Now(c.ctx).Sub(begin)/(100*time.Millisecond)))
+			c.LessOrEqual(s[2].messages, unansweredMax+int(env.Since(c.ctx, begin)/(100*time.Millisecond)))
 			c.Less(s[2].bytes, 100*s[2].messages)
 		})
 	}

@@ -84,7 +84,7 @@ func TestASlowOutDoesNotPostponeTimers(t *testing.T) {
 		var took time.Duration
 		report := sim.Run(1, func(ctx context.Context) error {
 			start := env.Now(ctx)
-			defer func() { took = env.Now(ctx).Sub(start) }()
+			defer func() { took = env.Since(ctx, start) }()
 			return runTimer(ctx, func(ctx context.Context) error { return env.Sleep(ctx, delay) })
 		})
 		require.NoError(t, report.Err)
@@ -106,7 +106,7 @@ func TestAModuleSleepsAfterItsClockIsSetBack(t *testing.T) {
 			return err
 		}
 		node.StepClock(-time.Minute)
-		defer func() { took = env.Now(ctx).Sub(start) }()
+		defer func() { took = env.Since(ctx, start) }()
 		return node.Wait(ctx)
 	}, sim.StepsMax(200))
 	require.NoError(t, report.Err)

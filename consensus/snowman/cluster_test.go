@@ -38,7 +38,7 @@ func TestMessageDelays(t *testing.T) {
 				if e.Height == height && e.Kind == host.EventBuilt {
 					built = env.Now(ctx)
 				} else if e.Height == height && (e.Kind == host.EventDecided || e.Kind == host.EventFact && e.Member == assure.ID(node)) {
-					took[e.Step] = append(took[e.Step], env.Now(ctx).Sub(built))
+					took[e.Step] = append(took[e.Step], env.Since(ctx, built))
 				}
 			}
 		}}, func(ctx context.Context, n *assure.Network) error { return n.Reach(ctx, height) })

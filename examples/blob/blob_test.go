@@ -96,7 +96,7 @@ func TestFetchPipelinesItsRequests(t *testing.T) {
 	withServer(t, func(key chain.Hash) []byte { return has[key] }, func(ctx context.Context, fetch fetcher, accounts *account.Accounts) error {
 		began := env.Now(ctx)
 		errFetch := fetch(keys, func(data []byte) { got = append(got, data) })
-		took = env.Now(ctx).Sub(began)
+		took = env.Since(ctx, began)
 		var err error
 		load, err = stm.Query(ctx, func(tx *stm.Tx) float64 { return accounts.Load(tx, "client") })
 		return errors.Join(errFetch, err)

@@ -27,7 +27,7 @@ func TestFailureOfATaskBeginsTheOrderedStop(t *testing.T) {
 				own.Go("failing", func(ctx context.Context) error { return errors.Join(env.Sleep(ctx, time.Second), failure) })
 			})
 			awaitEnd(ctx)
-			cancelledAfter = env.Now(ctx).Sub(began)
+			cancelledAfter = env.Since(ctx, began)
 			return err
 		}, registry.WithOrderedStop(time.Hour))
 	})

@@ -115,7 +115,7 @@ func TestSlowLinksDoNotHaltADAG(t *testing.T) {
 				c.NoError(c.pay(sender%4, sender, 15_000))
 			}
 			c.Await(0, "inclusion", func(tx *stm.Tx, n *node.Node[paddedState, []byte]) bool { return n.Selection(tx).State.Count == 8 })
-			t.Log(env.Now(c.Ctx).Sub(began))
+			t.Log(env.Since(c.Ctx, began))
 		})
 	}
 }
@@ -138,7 +138,7 @@ func TestSlowLeaderDelaysNoBlockOfALongSlot(t *testing.T) {
 		c.Start(c.All()...)
 		for height := chain.BlockNo(8); height < 14; height++ {
 			c.Reach(height, 0)
-			c.Less(env.Now(c.Ctx).Sub(c.Genesis.SlotStart(c.Tip(0).Point.Slot)), syncTime)
+			c.Less(env.Since(c.Ctx, c.Genesis.SlotStart(c.Tip(0).Point.Slot)), syncTime)
 		}
 	})
 }

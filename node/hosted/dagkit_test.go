@@ -188,7 +188,7 @@ func (c *paddedCluster) latencies(count int) (all []time.Duration) {
 		c.Await(0, "inclusion", func(tx *stm.Tx, n *node.Node[paddedState, []byte]) bool {
 			return n.Selection(tx).State.Nonces[sender] == c.nonces[sender]
 		})
-		all = append(all, env.Now(c.Ctx).Sub(began).Round(time.Millisecond))
+		all = append(all, env.Since(c.Ctx, began).Round(time.Millisecond))
 	}
 	slices.Sort(all)
 	return all

@@ -127,7 +127,7 @@ func TestBlocksFollowAsFastAsConsensusAllows(t *testing.T) {
 		c.Reach(3, 0)
 		since := env.Now(c.Ctx)
 		c.Reach(23, 0)
-		c.Less(env.Now(c.Ctx).Sub(since)/20, 70*time.Millisecond, "a few message delays of 10 ms")
+		c.Less(env.Since(c.Ctx, since)/20, 70*time.Millisecond, "a few message delays of 10 ms")
 		c.Equal(1, slices.Max(slices.Collect(maps.Values(executed))), "executions of a block")
 		c.Positive(events)
 	})

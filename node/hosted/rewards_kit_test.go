@@ -108,7 +108,7 @@ func (c *rewardCluster) pay() time.Duration {
 	began := env.Now(c.Ctx)
 	c.Include(0, binary.BigEndian.AppendUint32(nil, c.paid))
 	c.paid++
-	return env.Now(c.Ctx).Sub(began)
+	return env.Since(c.Ctx, began)
 }
 
 // finalizeTip waits until nodes have finalized the block that is now the tip of node 0.

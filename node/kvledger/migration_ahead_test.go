@@ -187,7 +187,7 @@ func TestEveryNodeGetsTheSameMigration(t *testing.T) {
 			n.Sleep(3 * time.Second)
 			asked := env.Now(n.Ctx)
 			n.Stop(0)
-			require.Less(n, env.Now(n.Ctx).Sub(asked), steps/2*time.Second, "the migration ends with the node")
+			require.Less(n, env.Since(n.Ctx, asked), steps/2*time.Second, "the migration ends with the node")
 			n.Start(0)
 			n.Reach(upgradeAt+2, n.Except(late)...)
 			n.Start(late)

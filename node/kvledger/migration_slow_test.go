@@ -63,7 +63,7 @@ func TestMigrationRunsOnceOnAllNodesAtTheSameTime(t *testing.T) {
 				began := env.Now(n.Ctx)
 				n.Timeout = 10 * migrationTime
 				n.Reach(5, running...)
-				halt := env.Now(n.Ctx).Sub(began)
+				halt := env.Since(n.Ctx, began)
 				t.Logf("a migration of %v halts the chain for %v, and runs %d times", migrationTime, halt, *runs)
 				require.LessOrEqual(n, halt, c.haltMax)
 				require.Equal(n, c.up, *runs)

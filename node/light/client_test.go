@@ -182,7 +182,7 @@ func TestTrustExpires(t *testing.T) {
 	h := newHistory(t)
 	var within, beyond error
 	report := sim.Run(1, func(ctx context.Context) error {
-		age := env.Now(ctx).Sub(h.genesis.Start)
+		age := env.Since(ctx, h.genesis.Start)
 		_, within = h.client(light.Config{TrustPeriod: age}).Verify(ctx, newest)
 		_, beyond = h.client(light.Config{TrustPeriod: age - time.Second}).Verify(ctx, newest)
 		return nil

@@ -86,7 +86,7 @@ func TestGuardOutlastsAShortFailureOfItsFile(t *testing.T) {
 			return err
 		}
 		began := env.Now(ctx)
-		defer func() { lasted = env.Now(ctx).Sub(began) }()
+		defer func() { lasted = env.Since(ctx, began) }()
 		return guard.Run(ctx)
 	})
 	require.ErrorIs(t, result.Err, os.ErrNotExist)

@@ -80,7 +80,7 @@ func (b books) move(f func([]byte) (int, error), bytes int) time.Duration {
 	n, err := f(make([]byte, bytes))
 	assert.NoError(b.t, err)
 	assert.Equal(b.t, bytes, n)
-	return env.Now(b.ctx).Sub(began)
+	return env.Since(b.ctx, began)
 }
 
 func (b books) sessions() []account.Usage {
@@ -216,7 +216,7 @@ func TestOurSessionIsChargedOnlyWhileItIsPushed(t *testing.T) {
 		for ours, wait := range map[bool]time.Duration{true: 0, false: time.Second} {
 			began := env.Now(b.ctx)
 			b.open("p", ours)
-			assert.Equal(t, wait, env.Now(b.ctx).Sub(began))
+			assert.Equal(t, wait, env.Since(b.ctx, began))
 		}
 	})
 }

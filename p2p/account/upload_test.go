@@ -110,7 +110,7 @@ func TestGreetingOvertakesDownloads(t *testing.T) {
 			}
 			began := env.Now(ctx)
 			err := write(ctx, 300)
-			waited = env.Now(ctx).Sub(began)
+			waited = env.Since(ctx, began)
 			return err
 		})
 	})

@@ -62,7 +62,7 @@ func (s stage) timeUntil(us *shelf, n int) time.Duration {
 	defer cancel()
 	began := env.Now(ctx)
 	_ = us.holds(ctx, n)
-	return env.Now(ctx).Sub(began)
+	return env.Since(ctx, began)
 }
 
 func TestOnlyASlowRequestIsHedged(t *testing.T) {

@@ -148,7 +148,7 @@ func TestWhenASecondPeerIsAsked(t *testing.T) {
 			x := s.fetch(first, c.firstTrusted, src, c.firstTakes)
 			s.fetch(second, c.secondTrusted, newShelf(body), 0)
 			assert.NoError(t, ours.holds(s.ctx, 1))
-			assert.Equal(t, c.want, env.Now(s.ctx).Sub(began), c.name)
+			assert.Equal(t, c.want, env.Since(s.ctx, began), c.name)
 			s.sleep(time.Minute)
 			assert.Len(t, ours.from, 1, c.name)
 			assert.NoError(t, x.ended, c.name)

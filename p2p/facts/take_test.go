@@ -57,7 +57,7 @@ func TestOthersWaitWhileAFactIsVerified(t *testing.T) {
 			ours, arrival := newNode(ctx, Limits{}), env.Now(ctx).Add(2*time.Millisecond)
 			cfg := ours.config()
 			cfg.Verify = func([]Read[vote]) error {
-				began = append(began, env.Now(ctx).Sub(arrival))
+				began = append(began, env.Since(ctx, arrival))
 				if len(began) > 1 {
 					return nil
 				}

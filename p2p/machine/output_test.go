@@ -109,7 +109,7 @@ func TestTicksKeepTheirRhythmAndAreNotMadeUpFor(t *testing.T) {
 	withRig(t, func(r *rig) {
 		began := env.Now(r.ctx)
 		var ticks []int64
-		r.ticked = func() { ticks = append(ticks, env.Now(r.ctx).Sub(began).Milliseconds()) }
+		r.ticked = func() { ticks = append(ticks, env.Since(r.ctx, began).Milliseconds()) }
 		r.start()
 		r.sleep(230 * time.Millisecond)
 		r.NoError(r.runner.Do(r.ctx, func() error { return env.Sleep(r.ctx, 400*time.Millisecond) }))

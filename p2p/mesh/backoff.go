@@ -40,7 +40,7 @@ func (b Backoff) Repeat(ctx context.Context, attempt func(context.Context) error
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		b.Lasted(env.Now(ctx).Sub(began))
+		b.Lasted(env.Since(ctx, began))
 		if err := env.Sleep(ctx, b.Next(ctx)); err != nil {
 			return err
 		}

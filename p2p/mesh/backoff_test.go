@@ -37,7 +37,7 @@ func TestRepeatStartsAnewAfterALongAttemptAndEndsOnlyAtACrash(t *testing.T) {
 		var pauses []time.Duration
 		ended := env.Now(w.ctx)
 		err := mesh.Backoff{Min: time.Second, Max: time.Minute}.Repeat(w.ctx, func(ctx context.Context) error {
-			pauses = append(pauses, env.Now(ctx).Sub(ended))
+			pauses = append(pauses, env.Since(ctx, ended))
 			defer func() { ended = env.Now(ctx) }()
 			switch len(pauses) {
 			case 10:

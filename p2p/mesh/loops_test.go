@@ -158,7 +158,7 @@ func TestForEachStartsAReturnedKeyOnlyAfterItsOldTask(t *testing.T) {
 				if key != "a" {
 					return nil
 				}
-				starts = append(starts, env.Now(ctx).Sub(began))
+				starts = append(starts, env.Since(ctx, began))
 				return env.Sleep(env.WithoutCancel(ctx), 10*time.Second)
 			})
 		})

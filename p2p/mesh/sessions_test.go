@@ -98,7 +98,7 @@ func TestFailedSessionIsNotPausedLikeAnUnsupportedOne(t *testing.T) {
 		w.NoError(err)
 		began := env.Now(w.ctx)
 		w.ErrorIs(mesh.Run(w.ctx, mesh.Config{Network: a, Sessions: sessions, UnsupportedPause: time.Hour}), crash)
-		w.Less(env.Now(w.ctx).Sub(began), time.Second)
+		w.Less(env.Since(w.ctx, began), time.Second)
 	})
 }
 

@@ -44,7 +44,7 @@ func TestLimitWritesEarlierAnswersBeforeItWaits(t *testing.T) {
 			for _, want := range []time.Duration{0, time.Second} {
 				_, err := s.Recv()
 				require.NoError(t, err)
-				require.Equal(t, want, env.Now(ctx).Sub(began))
+				require.Equal(t, want, env.Since(ctx, began))
 			}
 			_ = s.Close(0) // it resets the stream, which ends bob
 			return nil

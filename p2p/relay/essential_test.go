@@ -48,7 +48,7 @@ func TestDialledPeerDoesNotWaitForWithholdingOnes(t *testing.T) {
 			began := env.Now(ctx)
 			s.Go("grow", func(ctx context.Context) error { return grow(ctx, a, 1) })
 			err := stm.Await(ctx, func(tx *stm.Tx) bool { return b.Tip(tx).BlockNo == 1 })
-			assert.Less(t, env.Now(ctx).Sub(began), 50*time.Millisecond)
+			assert.Less(t, env.Since(ctx, began), 50*time.Millisecond)
 			return err
 		})
 	})

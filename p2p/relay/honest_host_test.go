@@ -98,7 +98,7 @@ func (w *honestWorld) checkFailure(ctx context.Context, h *host, f mesh.Failed) 
 
 // forge makes a block in each slot of a leader, unless the relay holds it back.
 func (w *honestWorld) forge(ctx context.Context, h *host, blocks *relay.Relay) error {
-	for slot := chain.Slot(env.Now(ctx).Sub(w.began)/w.slot) + 1; ; slot++ {
+	for slot := chain.Slot(env.Since(ctx, w.began)/w.slot) + 1; ; slot++ {
 		if int(slot)%w.leaders != h.turn {
 			continue
 		}

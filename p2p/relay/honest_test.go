@@ -75,7 +75,7 @@ func (w *honestWorld) run(ctx context.Context, s *registry.Scope) error {
 }
 
 func (w *honestWorld) log(format string, args ...any) {
-	w.history = append(w.history, fmt.Sprintf("%.1fs ", env.Now(w.ctx).Sub(w.began).Seconds())+fmt.Sprintf(format, args...))
+	w.history = append(w.history, fmt.Sprintf("%.1fs ", env.Since(w.ctx, w.began).Seconds())+fmt.Sprintf(format, args...))
 }
 
 func (w *honestWorld) object(kind, format string, args ...any) {
@@ -113,7 +113,7 @@ func (w *honestWorld) checkLag(group []*host, step time.Duration) {
 			h.lagged += step
 		}
 		if h.lagged > lookEvery {
-			w.object("lag", "%s is at block %d of %d after %v", h.id, height, top, env.Now(w.ctx).Sub(w.began))
+			w.object("lag", "%s is at block %d of %d after %v", h.id, height, top, env.Since(w.ctx, w.began))
 		}
 	}
 }

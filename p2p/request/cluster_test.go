@@ -121,7 +121,7 @@ func (c *cluster) call(ctx context.Context, to p2p.PeerID, q order) (time.Durati
 	if err == nil {
 		require.Equal(c, order{N: q.N, At: to, Text: "a"}, a)
 	}
-	return env.Now(ctx).Sub(began), err
+	return env.Since(ctx, began), err
 }
 
 func (c *cluster) takes(ctx context.Context, to p2p.PeerID, want time.Duration) {

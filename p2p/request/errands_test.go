@@ -108,7 +108,7 @@ func (n *errands) requireNoViolation() {
 func timed(ctx context.Context, e *errandEndpoint, q errand) (time.Duration, error) {
 	began := env.Now(ctx)
 	_, err := e.Call(ctx, "server", q)
-	return env.Now(ctx).Sub(began), err
+	return env.Since(ctx, began), err
 }
 
 // together asks a peer so many times at once, and returns the errors.

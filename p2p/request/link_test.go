@@ -72,7 +72,7 @@ func TestWindowOpensAgainWhenTheLinkRecovers(t *testing.T) {
 		for range 3 {
 			began := env.Now(ctx)
 			require.NoError(t, together(ctx, client, "server", places, errand{}))
-			took = append(took, env.Now(ctx).Sub(began))
+			took = append(took, env.Since(ctx, began))
 		}
 		require.Greater(t, took[0], 2*trip)
 		require.Equal(t, trip, took[2])

@@ -26,7 +26,7 @@ func TestOpenCallsAreBoundedByCountAndBytes(t *testing.T) {
 				began := env.Now(ctx)
 				require.NoError(t, together(ctx, client, peer, 2*want, errand{Delay: trip}))
 				require.Equal(t, want, n.most)
-				require.Equal(t, 2*time.Duration(1+travel)*trip, env.Now(ctx).Sub(began))
+				require.Equal(t, 2*time.Duration(1+travel)*trip, env.Since(ctx, began))
 			}
 			require.Empty(t, n.failed)
 		})
@@ -45,7 +45,7 @@ func TestAbandonedCallGoesOnUntilItsPlaceIsNeeded(t *testing.T) {
 
 			began := env.Now(ctx)
 			require.NoError(t, together(ctx, client, peer, 3, errand{Delay: trip}))
-			require.Equal(t, time.Duration(1+2*travel)*trip, env.Now(ctx).Sub(began), "one round trip frees the places")
+			require.Equal(t, time.Duration(1+2*travel)*trip, env.Since(ctx, began), "one round trip frees the places")
 			require.NoError(t, env.Sleep(ctx, time.Minute))
 			require.Equal(t, 3, n.cancelled)
 			require.Equal(t, places, n.finished)
@@ -120,7 +120,7 @@ func TestStuckReplyFailsAloneAndShrinksNoWindow(t *testing.T) {
 		for range 40 {
 			began := env.Now(ctx)
 			require.NoError(t, together(ctx, client, "server", 5, errand{}))
-			require.Equal(t, trip, env.Now(ctx).Sub(began))
+			require.Equal(t, trip, env.Since(ctx, began))
 		}
 		require.Empty(t, n.failed)
 	})

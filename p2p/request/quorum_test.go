@@ -22,7 +22,7 @@ func TestSilentPeerHoldsUpNobody(t *testing.T) {
 			heard, err := c.first(ctx, abc, 2, order{N: i})
 			require.NoError(t, err)
 			require.Equal(t, []p2p.PeerID{"a", "c"}, heard)
-			require.Equal(t, trip, env.Now(ctx).Sub(began))
+			require.Equal(t, trip, env.Since(ctx, began))
 		}
 		took, err := c.call(ctx, "b", order{})
 		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
@@ -40,7 +40,7 @@ func TestQuorumLeavesTheCountToItsCaller(t *testing.T) {
 			sum += weights[from]
 			return sum >= 5
 		}, nil))
-		require.Equal(t, 2*trip, env.Now(ctx).Sub(began), "two light peers are not enough")
+		require.Equal(t, 2*trip, env.Since(ctx, began), "two light peers are not enough")
 		heard, err := c.first(ctx, abc, 4, order{})
 		require.ErrorContains(t, err, "no quorum after answers from 3 of 3 peers")
 		require.ElementsMatch(t, abc, heard)
@@ -70,7 +70,7 @@ func TestHopelessEndsAQuorumAtOnce(t *testing.T) {
 			require.ErrorContains(t, err, "no answer from b")
 			require.NotErrorIs(t, err, request.ErrNotSent)
 			require.Equal(t, []bool{false, true}[:limit+1], notSent)
-			require.Equal(t, want, env.Now(ctx).Sub(began))
+			require.Equal(t, want, env.Since(ctx, began))
 		}
 		dawdle := func(p2p.PeerID, order) bool { return env.Sleep(ctx, 2*trip) != nil } // until the cancellation has ended b's call
 		err := c.a.Quorum(c.cancelledByNotSent(ctx), abc[:2], order{At: "b", Sleep: 2 * trip}, dawdle, func(from p2p.PeerID, err error) bool {
@@ -88,7 +88,7 @@ func TestSlowPeerHoldsUpNoQuorum(t *testing.T) {
 			heard, err := c.first(ctx, abc, 2, order{N: i, At: "b", Sleep: 7 * trip})
 			require.NoError(t, err)
 			require.Equal(t, []p2p.PeerID{"a", "c"}, heard)
-			require.Equal(t, trip, env.Now(ctx).Sub(began))
+			require.Equal(t, trip, env.Since(ctx, began))
 		}
 		require.Empty(t, c.failed, "it is slow, but not late")
 	})

@@ -31,7 +31,7 @@ func TestLatePeerYieldsFor16Answers(t *testing.T) {
 			for i, raw := range loose(1, 18, 8) {
 				began := env.Now(ctx)
 				require.NoError(t, errors.Join(theirs.add(ctx, raw), us.knows(ctx, i+1)))
-				seconds = append(seconds, int(env.Now(ctx).Sub(began)/time.Second))
+				seconds = append(seconds, int(env.Since(ctx, began)/time.Second))
 			}
 			return nil
 		}, lateOnce)

@@ -74,7 +74,7 @@ func (p *pull) awaitLease(ctx context.Context) error {
 		tx.Check(env.Reached(tx, deadline))
 		return true
 	})
-	w.spent += env.Now(ctx).Sub(began)
+	w.spent += env.Since(ctx, began)
 	if overrun {
 		*w = leaseWait{ignoreUntil: env.Now(ctx).Add(leaseFor)}
 	}

@@ -58,7 +58,7 @@ func TestWithholdersThatTakeTurns(t *testing.T) {
 				if err := us.knows(ctx, len(all)); err != nil {
 					return err
 				}
-				took = env.Now(ctx).Sub(began)
+				took = env.Since(ctx, began)
 				return errEnough
 			})
 		})
@@ -96,7 +96,7 @@ func TestWaitsInVainAddUp(t *testing.T) {
 							return err
 						})
 						err := us.has(ctx, group...)
-						waits = append(waits, env.Now(ctx).Sub(began).Round(100*ms))
+						waits = append(waits, env.Since(ctx, began).Round(100*ms))
 						return err
 					}))
 					require.NoError(t, env.Sleep(ctx, 100*ms))
@@ -170,7 +170,7 @@ func TestTrustIsAskedAtEachFetch(t *testing.T) {
 					return nil
 				}))
 				require.NoError(t, errors.Join(theirs.add(ctx, raw), us.has(ctx, raw)))
-				waits = append(waits, env.Now(ctx).Sub(began))
+				waits = append(waits, env.Since(ctx, began))
 				trusted = false
 			}
 			return errEnough

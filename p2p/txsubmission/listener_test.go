@@ -100,7 +100,7 @@ func (l *listener) await(most uint16) (tickets []uint64, took time.Duration) {
 	for _, a := range l.outstanding {
 		tickets = append(tickets, binary.BigEndian.Uint64(a.ID[:]))
 	}
-	return tickets, env.Now(l.ctx).Sub(began)
+	return tickets, env.Since(l.ctx, began)
 }
 
 func (l *listener) expect(took time.Duration, tickets ...uint64) {

@@ -123,7 +123,7 @@ func (k *killer) killAtRandom(ctx context.Context, j job) error {
 			if err := j.perform(ctx, m, s); err != nil {
 				return err
 			}
-			took = env.Now(ctx).Sub(began)
+			took = env.Since(ctx, began)
 		}
 		return nil
 	})

@@ -27,7 +27,7 @@ func TestDelayBetween(t *testing.T) {
 			a, errA := net.Join(ctx, "a", simnet.NodeConfig{})
 			b, errB := net.Join(ctx, peer, simnet.NodeConfig{})
 			began := env.Now(ctx)
-			note := func(_ any, err error) error { took = append(took, env.Now(ctx).Sub(began)); return err }
+			note := func(_ any, err error) error { took = append(took, env.Since(ctx, began)); return err }
 			if err := errors.Join(errA, errB, note(a.Connect(ctx, string(peer)))); err != nil {
 				return err
 			}

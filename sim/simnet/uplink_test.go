@@ -35,7 +35,7 @@ func TestThrottleAndByteCountsOutlastRestarts(t *testing.T) {
 			require.NoError(t, err)
 			_, err = io.ReadFull(in.Stream, make([]byte, size))
 			require.NoError(t, err)
-			return env.Now(ctx).Sub(start)
+			return env.Since(ctx, start)
 		}
 		a, b := join("a"), join("b")
 		require.Equal(t, time.Second, transfer(a, b))

@@ -24,7 +24,7 @@ func TestPauseDefersSleepsAndTimeouts(t *testing.T) {
 				limited, cancel := env.WithTimeout(ctx, 2*time.Second)
 				defer cancel()
 				require.ErrorIs(t, env.Sleep(limited, time.Hour), context.DeadlineExceeded)
-				require.Equal(t, time.Minute+time.Second, env.Now(ctx).Sub(start))
+				require.Equal(t, time.Minute+time.Second, env.Since(ctx, start))
 				return nil
 			}))
 			return errors.Join(env.Sleep(ctx, time.Second), n.Pause(ctx), env.Sleep(ctx, time.Minute), n.Resume(ctx), n.Wait(ctx))

@@ -53,7 +53,7 @@ func TestIndependentValuesOverlapAndEachRunsOnce(t *testing.T) {
 			got, err := dataflow.All(g, "all", sum, top).Wait(ctx)
 			assert.Equal(t, []int{12, 2}, got)
 			assert.Equal(t, 3, calls)
-			assert.Equal(t, 2*time.Second, env.Now(ctx).Sub(began))
+			assert.Equal(t, 2*time.Second, env.Since(ctx, began))
 			return err
 		})
 	})
@@ -71,7 +71,7 @@ func TestFailureCancelsOnlyItsDependants(t *testing.T) {
 				_, err := dataflow.From(g, "never", both, func(context.Context, []int) (int, error) { panic("called") }).Wait(ctx)
 				assert.ErrorIs(t, err, bad)
 			}
-			assert.Equal(t, time.Second, env.Now(ctx).Sub(began))
+			assert.Equal(t, time.Second, env.Since(ctx, began))
 			return nil
 		})
 		assert.EqualError(t, err, "bad: "+bad.Error())

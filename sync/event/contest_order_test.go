@@ -34,7 +34,7 @@ func TestContestsAreDecidedAsSoonAsTheyCanBe(t *testing.T) {
 	inSimulatedScope(t, func(ctx context.Context, s *registry.Scope) error {
 		last := env.Now(ctx)
 		took := func() time.Duration {
-			d := env.Now(ctx).Sub(last)
+			d := env.Since(ctx, last)
 			last = env.Now(ctx)
 			return d
 		}

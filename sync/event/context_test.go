@@ -87,7 +87,7 @@ func TestTasksSeeCallerAndOwner(t *testing.T) {
 				deadline, _ := ctx.Deadline()
 				_, err := sleeps(ctx)
 				saw = []any{ctx.Value(key("caller")), ctx.Value(key("owner")), ctx.Value(key("both")),
-					registry.Path(ctx), deadline.Sub(begin), env.Now(ctx).Sub(begin), ctx.Err()}
+					registry.Path(ctx), deadline.Sub(begin), env.Since(ctx, begin), ctx.Err()}
 				return 0, err
 			}
 			_ = registry.Run(ctx, func(ctx context.Context, _ *registry.Scope) error {

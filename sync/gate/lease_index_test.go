@@ -72,7 +72,7 @@ func TestLeaseOwnsItsKeysAndWakesAWaiterWhenItEnds(t *testing.T) {
 				}))
 				clear(keys)
 				err := do(ctx, func(tx *stm.Tx) { tx.Check(!l.Held(tx)(7)) })
-				require.Equal(t, time.Minute, env.Now(ctx).Sub(start))
+				require.Equal(t, time.Minute, env.Since(ctx, start))
 				return err
 			})
 			require.NoError(t, err)

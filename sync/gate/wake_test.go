@@ -29,7 +29,7 @@ func TestRefusedTransactionWakesWhenItsUnitsAreDue(t *testing.T) {
 				if err := stm.Await(ctx, func(tx *stm.Tx) bool { return try(tx, 2) }); err != nil {
 					return err
 				}
-				got = append(got, env.Now(ctx).Sub(start))
+				got = append(got, env.Since(ctx, start))
 			}
 			require.Equal(t, []time.Duration{0, time.Second, 3 * time.Second}, got, name)
 			return nil

@@ -110,7 +110,7 @@ func TestEachCancelsAndAwaitsTheOtherCalls(t *testing.T) {
 				assert.Equal(t, io.EOF, err)
 			}
 			assert.EqualValues(t, 3, started.Load(), name)
-			assert.Equal(t, time.Second+time.Minute, env.Now(ctx).Sub(start), name)
+			assert.Equal(t, time.Second+time.Minute, env.Since(ctx, start), name)
 			return nil
 		}
 		synctest.Test(t, func(t *testing.T) { require.NoError(t, program(t.Context())) })

@@ -151,7 +151,7 @@ func TestBatchesBySizeWeightAgeAndClose(t *testing.T) {
 		}
 		start, got := env.Now(ctx), ""
 		cfg := pipeline.BatchConfig[int]{Size: 3, Delay: 2 * time.Second, WeightMax: 10, Weigh: func(n int) int { return n }}
-		err := pipeline.Batch(source, cfg)(ctx, func(b []int) error { got += fmt.Sprint(b, env.Now(ctx).Sub(start), ","); return nil })
+		err := pipeline.Batch(source, cfg)(ctx, func(b []int) error { got += fmt.Sprint(b, env.Since(ctx, start), ","); return nil })
 		require.Equal(t, "[1 1 1] 0s,[6] 0s,[5] 0s,[11] 0s,[2 3] 2s,[4] 10s,", got)
 		return err
 	}, simtest.Runs(30))

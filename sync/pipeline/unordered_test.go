@@ -56,7 +56,7 @@ func TestUnorderedErrorFollowsTheFinishedResults(t *testing.T) {
 		results, err := sleepFor(ctx, pipeline.PoolConfig{Workers: 6, Unordered: true}, []int{1000, -3, 2, 1, 1000})
 		assert.ErrorIs(t, err, io.ErrUnexpectedEOF)
 		assert.Equal(t, []int{1, 2}, results)
-		assert.Equal(t, 3*time.Millisecond, env.Now(ctx).Sub(began))
+		assert.Equal(t, 3*time.Millisecond, env.Since(ctx, began))
 		return nil
 	}, simtest.Runs(50))
 }

@@ -81,7 +81,7 @@ func TestPipelinedCommandsKeepTheirOrder(t *testing.T) {
 			}
 		}
 		err := replicate(ctx, n, log, fmt.Append(nil, commands), 0, 1, 2)
-		if took := env.Now(ctx).Sub(began); took > 200*time.Millisecond {
+		if took := env.Since(ctx, began); took > 200*time.Millisecond {
 			return fmt.Errorf("took %v, more than ten round trips", took)
 		}
 		return err

@@ -128,7 +128,7 @@ func TestMoreReceiversThanCursorsAllResume(t *testing.T) {
 				for range 100 {
 					began := env.Now(ctx)
 					answer, err := k.ask(ctx, request{from: n, count: 1, id: l.ID()}.encode())
-					require.LessOrEqual(t, env.Now(ctx).Sub(began), readLimit)
+					require.LessOrEqual(t, env.Since(ctx, began), readLimit)
 					if len(answer) > 0 || err != nil {
 						return errors.Join(err, l.checkChunk(n, answer))
 					}
@@ -151,7 +151,7 @@ func TestAbandonedCursorIsUsedAgain(t *testing.T) {
 		}
 		began := env.Now(ctx)
 		require.NoError(t, fetchWhole(ctx, open(t, store.NewMemory()), k.ask))
-		require.Equal(t, cursorIdle, env.Now(ctx).Sub(began))
+		require.Equal(t, cursorIdle, env.Since(ctx, began))
 	})
 }
 

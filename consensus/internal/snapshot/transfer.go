@@ -139,7 +139,7 @@ func (s *Store) fetch(ctx context.Context, least uint64, preferred Digest, ask A
 	if err != nil {
 		return nil, err
 	}
-	roundTrip := env.Now(ctx).Sub(start)
+	roundTrip := env.Since(ctx, start)
 	if len(answer) == 0 {
 		return nil, fmt.Errorf("%w: the member has none at %d or later", ErrUnavailable, least)
 	}
@@ -188,7 +188,7 @@ func (a *appender) download(ctx context.Context, ask Ask, fastest time.Duration)
 		if err != nil {
 			return err
 		}
-		took := env.Now(ctx).Sub(start)
+		took := env.Since(ctx, start)
 		if err := a.addAnswer(ctx, answer, count); err != nil {
 			return err
 		}

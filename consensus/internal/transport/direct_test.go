@@ -221,7 +221,7 @@ func TestSmallSnapshotRequestsHaveARateLimit(t *testing.T) {
 			began := env.Now(w.ctx)
 			_, err := w.nodes[1].AskSnapshot(w.ctx, idOf(0), nil)
 			must(err)
-			took := env.Now(w.ctx).Sub(began)
+			took := env.Since(w.ctx, began)
 			w.check(i >= smallAnswerBurst || took < smallAnswerEvery/2, "request %d of a burst took %v", i, took)
 			w.check(i < smallAnswerBurst*3/2 || took > smallAnswerEvery/2, "request %d took only %v", i, took)
 		}

@@ -143,7 +143,7 @@ func (c *cluster) survive(ctx context.Context, f Fault) (time.Duration, error) {
 		if err := env.Sleep(ctx, checkInterval); err != nil {
 			return 0, err
 		}
-		took := env.Now(ctx).Sub(began)
+		took := env.Since(ctx, began)
 		err := missing(ctx)
 		if err == nil {
 			return took, c.workload.Check(ctx)

@@ -67,7 +67,7 @@ func join(c *cluster, i int) (milliseconds int, _ error) {
 	c.Must(err)
 	began := env.Now(c.Ctx)
 	_, err = node.Join(c.Ctx, cfg)
-	took := env.Now(c.Ctx).Sub(began)
+	took := env.Since(c.Ctx, began)
 	c.Crash(i)
 	return int(took.Milliseconds()), err
 }

@@ -46,7 +46,7 @@ func TestStateSyncAmongManySlowPeers(t *testing.T) {
 				}
 				c.Start(peers)
 				c.Reach(c.Height(0), peers)
-				took := env.Now(c.Ctx).Sub(began)
+				took := env.Since(c.Ctx, began)
 				require.Less(c, took, 8*seconds*time.Second)
 			})
 		})

@@ -169,7 +169,7 @@ func TestManyValidatorsDecideWithSomeDown(t *testing.T) {
 		}
 		c.Agree(first+chain.BlockNo(seconds/2), up...)
 		blocks := int(c.Height(up[0]) - first)
-		t.Logf("%d transactions in %d blocks and %v", len(included), blocks, env.Now(c.Ctx).Sub(began))
+		t.Logf("%d transactions in %d blocks and %v", len(included), blocks, env.Since(c.Ctx, began))
 		t.Logf("per node and block: %d bytes in vote sessions, %d in all", (sent.votes()-votes)/len(up)/blocks, int(c.Net.TotalBytesSent()-before)/len(up)/blocks)
 		t.Logf("per node: %d bytes of version lists since the start", sent.bytes["consensus-versions"]/size)
 		runtime.GC()

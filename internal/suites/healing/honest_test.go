@@ -225,7 +225,7 @@ func TestQuietChainStaysWithinTheTrustPeriod(t *testing.T) {
 		n := newHonestNetwork(c, honestSettings{K: 4, Slot: time.Second, Period: period, Idle: time.Hour}, env.Rand(c.Ctx))
 		n.Start(n.All()...)
 		n.requireHealth()
-		tipAge := func() time.Duration { return env.Now(n.Ctx).Sub(n.Genesis.SlotStart(n.Tip(n.fullNode).Point.Slot)) }
+		tipAge := func() time.Duration { return env.Since(n.Ctx, n.Genesis.SlotStart(n.Tip(n.fullNode).Point.Slot)) }
 		n.watch(2*period, func() { n.Less(tipAge(), period*3/4) })
 		n.Less(n.Height(0), chain.BlockNo(16), "the chain still pauses")
 
@@ -283,7 +283,7 @@ func TestShortTrustPeriodOfOneValidatorCausesNoTimeout(t *testing.T) {
 			c.False(nodetest.Query(c, c.Node(eager).Stalled))
 			s := c.Status(eager)
 			isEarly := env.Now(c.Ctx).Before(c.Genesis.SlotStart(c.Tip(eager).Point.Slot).Add(idle))
-			awaitsLeader := !s.Idle && s.Leader >= 0 && s.Leader != eager && env.Now(c.Ctx).Sub(s.Since) > time.Second
+			awaitsLeader := !s.Idle && s.Leader >= 0 && s.Leader != eager && env.Since(c.Ctx, s.Since) > time.Second
 			c.False(isEarly && awaitsLeader, "%s", s.Explain(nil))
 		})
 		c.Positive(c.Height(0))

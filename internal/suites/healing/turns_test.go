@@ -105,7 +105,7 @@ func TestTransferOfTenMinutesFinishes(t *testing.T) {
 			c.Start(joiner)
 			c.Timeout = 12 * time.Minute
 			c.Reach(1, joiner)
-			c.Greater(env.Now(c.Ctx).Sub(began), 10*time.Minute)
+			c.Greater(env.Since(c.Ctx, began), 10*time.Minute)
 			c.Unblamed(joiner)
 		})
 	}

@@ -44,7 +44,7 @@ func TestAgree(t *testing.T) {
 				c.Start(3)
 				c.Agree(16, 0, 1, 2, 3)
 				c.Stop(0, 1, 2, 3)
-				c.Less(env.Now(c.Ctx).Sub(c.Genesis.Start), time.Minute)
+				c.Less(env.Since(c.Ctx, c.Genesis.Start), time.Minute)
 			})
 		})
 	}

@@ -187,7 +187,7 @@ func TestLinksCatchUp(t *testing.T) {
 		w.start(1)
 		began := env.Now(w.Ctx)
 		w.Reach(chain.BlockNo(behind), w.validators)
-		took, copies := env.Now(w.Ctx).Sub(began), w.copies(w.validators)
+		took, copies := env.Since(w.Ctx, began), w.copies(w.validators)
 		w.expect(behind >= long.N(95, 300) && took <= 5*time.Second && copies < 1.25, "%d blocks in %v, %.2f copies", behind, took, copies)
 	})
 }

@@ -89,5 +89,5 @@ func (c *cluster) bond(at int, validator, weight byte) chain.Hash {
 func (c *cluster) timed(f func()) time.Duration {
 	began := env.Now(c.Ctx)
 	f()
-	return env.Now(c.Ctx).Sub(began)
+	return env.Since(c.Ctx, began)
 }

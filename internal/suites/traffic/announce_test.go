@@ -50,10 +50,10 @@ func (c *cluster) spread(account int) time.Duration {
 		pool := c.Node(i).Pool()
 		return !nodetest.Query(c.Network, func(tx *stm.Tx) bool { return pool.Has(tx, id) })
 	}
-	for slices.ContainsFunc(c.All(), lacks) && env.Now(c.Ctx).Sub(since) < time.Minute {
+	for slices.ContainsFunc(c.All(), lacks) && env.Since(c.Ctx, since) < time.Minute {
 		c.step(10, 100)
 	}
-	return env.Now(c.Ctx).Sub(since)
+	return env.Since(c.Ctx, since)
 }
 
 // Node 1 has had all of node 0's transactions from node 0, so no other peer announces them at once.

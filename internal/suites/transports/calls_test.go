@@ -179,7 +179,7 @@ func TestCallsResumeAfterASilence(t *testing.T) {
 				if _, err := c.ofA.Call(ctx, c.b.Self(), 1); err == nil {
 					return errors.New("a call succeeds while nothing travels")
 				}
-				if env.Now(ctx).Sub(began) > patience {
+				if env.Since(ctx, began) > patience {
 					return errors.New("the silent peer stays connected")
 				}
 			}

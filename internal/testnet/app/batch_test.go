@@ -46,7 +46,7 @@ func TestBatchesWaitAndAreRefusedUnderOverload(t *testing.T) {
 		for range batchesMax + 1 { // a refusal must return its permit
 			began := env.Now(ctx)
 			assert.ErrorIs(t, n.SubmitBatch(ctx, batch)[1], mempool.ErrFull)
-			assert.GreaterOrEqual(t, env.Now(ctx).Sub(began), batchWait)
+			assert.GreaterOrEqual(t, env.Since(ctx, began), batchWait)
 		}
 		p.bytes = 100
 		assert.Equal(t, []error{nil, nil}, n.SubmitBatch(ctx, batch))

@@ -16,7 +16,7 @@ import (
 // needsPin reports whether the chain is older than a new node's trust period.
 func needsPin(ctx context.Context, a *app.App, n home.Node) (bool, error) {
 	period, err := a.TrustPeriod(ctx, n.Genesis, n.Config.Consensus, n.Config.TrustPeriod)
-	return period > 0 && env.Now(ctx).Sub(n.Genesis.Start) > period, err
+	return period > 0 && env.Since(ctx, n.Genesis.Start) > period, err
 }
 
 // trustedURL returns the pin of a new node: the URL of a running node in dir, or else the configured one

@@ -53,7 +53,7 @@ func (o lightOptions) firstTrust(ctx context.Context, cfg light.Config) (light.T
 	switch {
 	case o.validators != chain.Hash{}:
 		return trustOfSet(ctx, cfg, o.validators)
-	case env.Now(ctx).Sub(cfg.Genesis.Start) <= cfg.TrustPeriod:
+	case env.Since(ctx, cfg.Genesis.Start) <= cfg.TrustPeriod:
 		return light.GenesisTrust(cfg.Genesis), nil
 	}
 	return readTrust(o.home, cfg.Genesis), nil

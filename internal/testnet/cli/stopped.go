@@ -33,7 +33,7 @@ func checkStopped(ctx context.Context, places ...folder.Place) error {
 // checkStoppedThoroughly is checkStopped for a command that destroys data. It also watches each store that was written lately.
 func checkStoppedThoroughly(ctx context.Context, places ...folder.Place) error {
 	return watchStores(ctx, places, func(dir string) time.Duration {
-		return min(silenceMax, silenceMax-env.Now(ctx).Sub(folder.LastWritten(dir)))
+		return min(silenceMax, silenceMax-env.Since(ctx, folder.LastWritten(dir)))
 	})
 }
 

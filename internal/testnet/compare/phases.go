@@ -139,7 +139,7 @@ func (w *world) recovery(ctx context.Context) (*float64, error) {
 	if _, err := w.finalize(ctx, 1); err != nil {
 		return nil, err
 	}
-	return milliseconds(env.Now(ctx).Sub(began)), nil
+	return milliseconds(env.Since(ctx, began)), nil
 }
 
 // partition holds up all traffic between two halves while they have work.

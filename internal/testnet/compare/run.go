@@ -46,7 +46,7 @@ func Run(ctx context.Context, a *app.App, o Options, progress io.Writer) (Report
 		for i := int(taken.Add(1)); i <= p.total && ctx.Err() == nil; i = int(taken.Add(1)) {
 			r, began := &report.Results[i-1], env.Now(ctx)
 			r.run(ctx, a, o, p)
-			p.print(1, r, fmt.Sprintf("%s (%v)", r.verdict(), env.Now(ctx).Sub(began).Round(100*time.Millisecond)))
+			p.print(1, r, fmt.Sprintf("%s (%v)", r.verdict(), env.Since(ctx, began).Round(100*time.Millisecond)))
 		}
 		return nil
 	}

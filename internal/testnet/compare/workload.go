@@ -100,7 +100,7 @@ func (w *world) finalize(ctx context.Context, count int) (took []time.Duration, 
 						return err
 					}
 				}
-				took = append(took, env.Now(ctx).Sub(began))
+				took = append(took, env.Since(ctx, began))
 				return nil
 			})
 		}

@@ -153,7 +153,7 @@ func (d *Dashboard) state(ctx context.Context) (state, error) {
 // recentNodes returns the nodes as the page last saw them, so that a look-up does not wait for a
 // node that hangs.
 func (d *Dashboard) recentNodes(ctx context.Context) ([]nodeState, error) {
-	if s := d.latest.Load(); s != nil && env.Now(ctx).Sub(time.UnixMilli(s.Millis)).Abs() < 5*nodeTimeout {
+	if s := d.latest.Load(); s != nil && env.Since(ctx, time.UnixMilli(s.Millis)).Abs() < 5*nodeTimeout {
 		return s.Nodes, nil
 	}
 	s, err := d.state(ctx)

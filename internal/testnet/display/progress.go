@@ -109,7 +109,7 @@ func (p *Progress) draw(ctx context.Context) {
 		return
 	}
 	p.schedule(ctx)
-	elapsed := env.Now(ctx).Sub(p.began)
+	elapsed := env.Since(ctx, p.began)
 	if elapsed < quietTime {
 		return
 	}

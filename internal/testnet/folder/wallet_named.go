@@ -79,7 +79,7 @@ func (w Wallet) turnTaker(n *api.Client, k Key) func(context.Context, uint64, ch
 		h := w.history(k, status.Origin.Era)
 		isRival := func(s sentTransfer) bool { return !s.Named && s.holdsElsewhere(nonce, status.PeerID) }
 		if rival := slices.IndexFunc(h.entries, isRival); rival >= 0 {
-			if env.Now(ctx).Sub(since[nonce]) < nonceWaits*noncePause {
+			if env.Since(ctx, since[nonce]) < nonceWaits*noncePause {
 				return false, nil
 			}
 			return false, behind(h.entries[rival])

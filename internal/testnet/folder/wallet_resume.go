@@ -149,7 +149,7 @@ func (p *payer) checkAge(ctx context.Context, known api.Tx) error {
 	if err != nil {
 		return err
 	}
-	age := env.Now(ctx).Sub(g.SlotStart(chain.Slot(known.Block.Slot)))
+	age := env.Since(ctx, g.SlotStart(chain.Slot(known.Block.Slot)))
 	if age < repeatMax {
 		return nil
 	}

@@ -67,7 +67,7 @@ func simulateSlowLoad(t *testing.T, nodes int, wait func(context.Context, *Load)
 	require.NoError(t, err)
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
 		start := env.Now(ctx)
-		defer func() { took = env.Now(ctx).Sub(start) }()
+		defer func() { took = env.Since(ctx, start) }()
 		ctx, cancel := env.WithTimeout(ctx, time.Minute)
 		defer cancel()
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {

@@ -77,7 +77,7 @@ func (f *Follower) checkHistory(ctx context.Context, height uint64) error {
 		if !other {
 			return err
 		}
-		if env.Now(ctx).Sub(since) < f.retryFor {
+		if env.Since(ctx, since) < f.retryFor {
 			return errWaiting
 		}
 		return permanent{fmt.Errorf("%w: the node's block %d is later than block %d was, so it has a restored, relaunched or other chain",

@@ -82,7 +82,7 @@ func followFor(t *testing.T, node http.HandlerFunc, last api.Block, retryFor tim
 		defer cancel()
 		start := env.Now(ctx)
 		_, err = NewFollower(c, last, retryFor).Next(ctx)
-		passed = env.Now(ctx).Sub(start)
+		passed = env.Since(ctx, start)
 	})
 	return passed, err
 }

@@ -31,7 +31,7 @@ func Retry(ctx context.Context, limit time.Duration, attempt func() error) error
 			failingSince = time.Time{}
 		case failingSince.IsZero():
 			failingSince = env.Now(ctx)
-		case env.Now(ctx).Sub(failingSince) >= cmp.Or(limit, retryDefault):
+		case env.Since(ctx, failingSince) >= cmp.Or(limit, retryDefault):
 			return err
 		}
 	}

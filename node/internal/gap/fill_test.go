@@ -77,7 +77,7 @@ func TestSourceWaitsForOthersUnlessItHasBroughtABlock(t *testing.T) {
 			}
 			began := env.Now(ctx)
 			err := fill(g.NewSource(), nil, func() error { return fill(s, nil, ctx.Err) })
-			waited = env.Now(ctx).Sub(began)
+			waited = env.Since(ctx, began)
 			return err
 		}).Err)
 		require.Equal(t, c.wait, waited)

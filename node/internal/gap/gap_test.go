@@ -32,7 +32,7 @@ func TestEssentialSourceWaitsOnlyForItsLike(t *testing.T) {
 			}
 			began := env.Now(ctx)
 			err := fill(c.first, func() error { return fill(c.second, ctx.Err) })
-			waited = env.Now(ctx).Sub(began)
+			waited = env.Since(ctx, began)
 			return err
 		}).Err)
 		require.Equal(t, c.wait, waited, "%+v", c)

@@ -90,7 +90,7 @@ func FuzzClient(f *testing.F) {
 				return false
 			})
 			require.Equal(t, 3, outcomes)
-			require.LessOrEqual(t, env.Now(ctx).Sub(began), testKind.Within)
+			require.LessOrEqual(t, env.Since(ctx, began), testKind.Within)
 			p.stream.Reset(p2p.CodeShutdown)
 			require.NoError(t, env.Sleep(ctx, time.Second))
 			lines := stm.Peek(ctx, p.endpoint.lobby.lines.Len)

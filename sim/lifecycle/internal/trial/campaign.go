@@ -92,7 +92,7 @@ func (c *Campaign) runs(ctx context.Context) iter.Seq2[Subject, uint64] {
 				continue
 			}
 			for _, s := range c.subjectsOf(seed) {
-				if ctx.Err() != nil || c.Stop && c.total.failed > 0 || c.For > 0 && env.Now(ctx).Sub(started) >= c.For || !yield(s, seed) {
+				if ctx.Err() != nil || c.Stop && c.total.failed > 0 || c.For > 0 && env.Since(ctx, started) >= c.For || !yield(s, seed) {
 					return
 				}
 			}

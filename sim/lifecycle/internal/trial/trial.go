@@ -93,7 +93,7 @@ func (t *Trial) Then(run func(context.Context, *Trial) error) { t.next = run }
 
 // Logf adds a line to the history of the run. The time is that of the clock of ctx.
 func (t *Trial) Logf(ctx context.Context, format string, args ...any) {
-	fmt.Fprintf(t.log, "%9.3fs  %s\n", env.Now(ctx).Sub(t.started).Seconds(), fmt.Sprintf(format, args...))
+	fmt.Fprintf(t.log, "%9.3fs  %s\n", env.Since(ctx, t.started).Seconds(), fmt.Sprintf(format, args...))
 }
 
 // Result is the outcome of a run.
