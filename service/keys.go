@@ -15,6 +15,7 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/internal/textfile"
 	"github.com/synodkit/synod/p2p"
@@ -111,18 +112,5 @@ func createFile(dir, name string, content []byte) error {
 
 // verifier checks signatures whose authors are named by their IDs.
 func verifier(domain sign.Domain) consensus.Verifier {
-	return func(claims []consensus.Claim) []int {
-		var batch sign.Batch
-		for _, c := range claims {
-			key, err := publicKeyOf(ID(c.Author))
-			if err != nil {
-				c.Signature = nil
-			}
-			batch.Add(domain, key, c.Content, c.Signature)
-		}
-		if bad, ok := errors.AsType[*sign.BatchError](batch.Verify()); ok {
-			return bad.Bad
-		}
-		return nil
-	}
+	return keyring.Verifier(domain, func(id consensus.ID) (sign.PublicKey, error) { return publicKeyOf(ID(id)) })
 }

@@ -57,6 +57,7 @@ func baseConfig(node, first int, start time.Time) host.Config {
 	return host.Config{
 		Members: members(1<<first - 1), Self: id, Pace: pace(), Slots: host.Slots{Start: start, Length: timeout},
 		Sign: func(content []byte) []byte { return signature(id, content) }, Verify: verify, Keys: Keys(node),
+		SignCoversCluster: true, // a simulated network meets no other cluster
 	}
 }
 

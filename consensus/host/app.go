@@ -65,6 +65,9 @@ type EpochEnder interface {
 // Archive is a consensus.App that stores the payloads that it applies, so that the decision log
 // keeps only proofs. Apply must make its copy durable, or queue it in the replica's store. It is
 // ignored with Traits.Merges.
+//
+// It may delete its oldest payloads. Once one is found missing, the replica offers only later heights, and
+// peers fetch a snapshot. So keep the payloads from the older of the two newest snapshots on.
 type Archive interface {
 	// Payload returns an applied payload, or nil if it has none; an empty one is not nil.
 	// It may be called by any task.

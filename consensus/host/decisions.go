@@ -8,6 +8,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/host/internal/records"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -27,6 +28,9 @@ func (r *replica) Decision(ctx context.Context, height uint64) ([]byte, error) {
 	if !errors.Is(err, store.ErrNotFound) {
 		return raw, err
 	}
+	if decided.First <= height && height < decided.Last { // an Archive may have pruned it
+		decided.First = r.stopOffering(ctx, height)
+	}
 	if decided.Last == 0 { // Run may not have read the store yet
 		t, _, err := loadTip(r.stored.Space, r.config.Cluster, records.Tip)
 		if err != nil {
@@ -38,6 +42,18 @@ func (r *replica) Decision(ctx context.Context, height uint64) ([]byte, error) {
 		return nil, fmt.Errorf("%w: asked for %d, the last is %d", ErrNotDecided, height, decided.Last)
 	}
 	return nil, fmt.Errorf("%w: asked for %d, the log holds %d to %d", ErrPruned, height, decided.First, decided.Last)
+}
+
+// stopOffering takes the heights up to one that cannot be read out of Heights, and returns the first that
+// remains. A peer that needs them would otherwise ask again for ever, and never fetch a snapshot.
+func (r *replica) stopOffering(ctx context.Context, height uint64) (first uint64) {
+	stm.Commit(ctx, func(tx *stm.Tx) {
+		if first = r.gossip.offered(tx).First; first <= height {
+			first = height + 1
+			r.gossip.archived.Set(tx, first)
+		}
+	})
+	return first
 }
 
 func (r *replica) Proof(ctx context.Context, height uint64) ([]byte, error) {

@@ -30,7 +30,7 @@
 //   - A body is durable before a fact leaves that the rules said after its Built or Validated.
 //   - Received facts are durable before anything that the rules store because of them.
 //   - Signatures cover cluster, protocol, epoch and pool. They may have up to 8 KiB. Tendermint has
-//     a format of its own, which leaves cluster and protocol to Config.Sign.
+//     a format of its own, which leaves cluster and protocol to Config.Sign: see Config.SignCoversCluster.
 //   - The application gets decisions in order, with their payloads.
 //   - Queues are bounded for each peer. A slow application delays only the answers that it owes,
 //     and neither other votes nor timers.

@@ -36,7 +36,7 @@ func (p *pacer) enter(e Entered, now time.Time) (was Entered) {
 	p.idle = e.Idle
 	p.emptyAt = now.Add(p.config.Empty)
 	// See outputMark. Rules with heights wait for Applied, so they cannot run ahead.
-	mayOutrunDisk := p.alone && e.Height == 0 && p.config.Work != nil && p.config.Empty != 0
+	mayOutrunDisk := p.alone && e.Height == 0 && p.config.Work != nil
 	if e.Idle && p.mark == markUnsent && mayOutrunDisk {
 		p.mark = markAwaited
 		p.rules.post(outputMark{})
@@ -53,9 +53,8 @@ func (p *pacer) workDue(tx *stm.Tx) bool {
 		return false
 	}
 	c := p.config
-	neverWaits := c.Work == nil || c.Empty == 0
 	// With a negative Config.Empty, no empty body is ever due.
-	return neverWaits || c.Work(tx) || (c.Empty > 0 && env.Reached(tx, p.emptyAt))
+	return c.Work == nil || c.Work(tx) || (c.Empty > 0 && env.Reached(tx, p.emptyAt))
 }
 
 func (p *pacer) sendWork() {

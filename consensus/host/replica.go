@@ -93,6 +93,9 @@ func (r *replica) Status(tx *stm.Tx) Status {
 	if refusal := r.explainRefusal(tx, s); refusal != "" {
 		s.Waiting = refusal
 	}
+	if r.net.LacksPeerID(tx) {
+		s.Waiting = "its own peer ID: set Self in the p2p.Conn of its sessions, or call Replica.SetPeerID"
+	}
 	return s
 }
 

@@ -59,6 +59,16 @@ func keyNamed(name rune) ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(bytes.Repeat([]byte{byte(name)}, ed25519.SeedSize))
 }
 
+// verifyEd25519 checks the signatures of members whose IDs are their public keys.
+func verifyEd25519(claims []consensus.Claim) (bad []int) {
+	for i, c := range claims {
+		if len(c.Author) != ed25519.PublicKeySize || !ed25519.Verify([]byte(c.Author), c.Content, c.Signature) {
+			bad = append(bad, i)
+		}
+	}
+	return bad
+}
+
 func seats(names string) (members []consensus.Member) {
 	for _, name := range names {
 		members = append(members, consensus.Member{ID: consensus.ID(keyNamed(name).Public().(ed25519.PublicKey)), Weight: 1})
@@ -83,6 +93,7 @@ func (c *served) replica(name rune, founders string) *host.Replica {
 	r, err := c.protocol.New(host.Config{
 		Cluster: chain.HashOf([]byte(founders)), Members: seats(founders), Self: seats(string(name))[0].ID, App: c.app, Store: store.NewMemory(),
 		Sign: func(content []byte) []byte { return ed25519.Sign(keyNamed(name), content) }, Verify: verifyEd25519,
+		SignCoversCluster: true, // no test here passes a decision to another cluster
 	})
 	require.NoError(c, err)
 	c.scope.Go("replica", r.Run)

@@ -3,6 +3,8 @@
 //
 //	config.Keys = keyring.New(key, nil) // a host.Config whose IDs are public keys
 //
+// [Verifier] checks the signatures of such keys.
+//
 // # Concurrency
 //
 // A [Ring] is immutable.

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/consensus/rule/explore"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/registry"
@@ -51,16 +52,8 @@ func ExampleProtocol() {
 	for i, m := range members {
 		c := host.Config{
 			Cluster: domain.Genesis, Members: members, Self: m.ID, App: new(counter), Store: store.NewMemory(),
-			Sign: func(content []byte) []byte { return domain.Sign(keys[i], content) },
-			Verify: func(claims []consensus.Claim) (bad []int) {
-				for i, c := range claims {
-					pub, err := sign.ParsePublicKey([]byte(c.Author))
-					if err != nil || domain.Verify(pub, c.Content, sign.Signature(c.Signature)) != nil {
-						bad = append(bad, i)
-					}
-				}
-				return bad
-			},
+			Sign:   func(content []byte) []byte { return domain.Sign(keys[i], content) },
+			Verify: keyring.Verifier(domain, nil), SignCoversCluster: true,
 		}
 		if i == 0 {
 			c.App = app

@@ -1,8 +1,6 @@
 package signing
 
 import (
-	"errors"
-
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
@@ -18,25 +16,6 @@ func Votes(protocol string, genesis chain.Hash) sign.Domain {
 // block.
 func Attestations(genesis chain.Hash) sign.Domain {
 	return sign.Domain{Kind: "committed block", Version: 1, Genesis: genesis}
-}
-
-// Verifier checks claims whose authors' IDs are their keys.
-func Verifier(d sign.Domain) consensus.Verifier {
-	return func(claims []consensus.Claim) []int {
-		var b sign.Batch
-		for _, c := range claims {
-			key, err := sign.ParsePublicKey([]byte(c.Author))
-			if err != nil {
-				c.Signature = nil // anybody can sign for the zero key
-			}
-			b.Add(d, key, c.Content, c.Signature)
-		}
-		var bad *sign.BatchError
-		if errors.As(b.Verify(), &bad) {
-			return bad.Bad
-		}
-		return nil
-	}
 }
 
 // Members converts validators, in order. It returns nil for none.

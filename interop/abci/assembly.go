@@ -109,7 +109,7 @@ func (n *Node) newReplica(ctx context.Context, tip blocks.State) (*host.Replica,
 	return c.Protocol.New(host.Config{
 		Cluster: n.genesis.Hash, Members: first.Validators.Members(), Self: consensus.ID(self[:]), App: a, Store: c.Store,
 		Sign: func(content []byte) []byte { return n.rules.Domain("consensus").Sign(c.Key, content) }, Verify: n.rules.VerifyClaims, Keys: keyring.New(c.Key, nil),
-		Pace: consensus.Pacemaker{First: c.Timeout, Step: c.Timeout / 2, Max: c.TimeoutMax}, Work: a.work, Empty: -1,
+		Pace: consensus.Pacemaker{First: c.Timeout, Step: c.Timeout / 2, Max: c.TimeoutMax}, Work: a.work, Empty: -1, SignCoversCluster: true,
 		Start: start, VoteFrom: c.VoteFrom, Versions: versions, Limits: hostLimits(), Evidence: n.evidence.keepDoubleVote,
 		Keep: cmp.Or(c.Retain, math.MaxInt), SnapshotEvery: c.Retain,
 	})

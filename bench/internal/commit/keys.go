@@ -3,8 +3,6 @@
 package commit
 
 import (
-	"errors"
-
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 )
@@ -18,15 +16,4 @@ func Domain() sign.Domain { return sign.Domain{Kind: "bench", Version: 1} }
 func idOf(node int) consensus.ID {
 	public := Key(node).Public()
 	return consensus.ID(public[:])
-}
-
-func verify(claims []consensus.Claim) []int {
-	var batch sign.Batch
-	for _, c := range claims {
-		batch.Add(Domain(), sign.PublicKey([]byte(c.Author)), c.Content, c.Signature)
-	}
-	if bad, ok := errors.AsType[*sign.BatchError](batch.Verify()); ok {
-		return bad.Bad
-	}
-	return nil
 }

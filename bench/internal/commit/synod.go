@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -54,7 +55,7 @@ func (c Synod) run(tb testing.TB, s *registry.Scope, apps [Nodes]*app) error {
 		key := Key(i)
 		n.replicas[i], err = c.Protocol.New(host.Config{
 			Members: n.members, Self: idOf(i), App: a, Store: st, Work: a.full.Get, Empty: -1, Pace: consensus.Pacemaker{First: c.Timeout},
-			Sign: func(content []byte) []byte { return Domain().Sign(key, content) }, Verify: verify,
+			Sign: func(content []byte) []byte { return Domain().Sign(key, content) }, Verify: keyring.Verifier(Domain(), nil),
 			Keep:  10_000, // the default of a Snapshotter, so that memory stays flat
 			Blame: func(_ context.Context, _ string, violation error) { tb.Error(violation) },
 		})

@@ -124,7 +124,7 @@ func TestEmptyBlocks(t *testing.T) {
 		empty time.Duration
 		work  bool
 		want  uint64 // after a minute
-	}{{0, false, 200}, {-1, false, 0}, {-1, true, 200}, {10 * time.Second, false, 5}} {
+	}{{0, false, 46}, {-1, false, 0}, {-1, true, 200}, {10 * time.Second, false, 5}} {
 		r := sim.Run(1, func(ctx context.Context) error {
 			w := newNetwork(ctx, always(unit), 1, 1, 1, 1)
 			work := stm.NewVar(x.work)
@@ -201,6 +201,7 @@ func TestOtherCluster(t *testing.T) {
 		for _, sign := range []func([]byte) []byte{nil, w.nodes[0].config.Sign} {
 			c := w.nodes[0].config
 			c.App, c.Cluster, c.Sign = w.nodes[0].ledger(), chain.HashOf([]byte("another")), sign
+			c.SignCoversCluster = true
 			replica, err := tendermint.Protocol().New(c)
 			if err != nil {
 				return err

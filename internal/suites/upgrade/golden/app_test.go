@@ -45,10 +45,11 @@ func (r *recording) configFor(node int, st store.Store) host.Config {
 	key, a := ed25519.NewKeyFromSeed(seed[:]), &app{states: r.States, branch: stm.NewVar(branchAfter(0))}
 	c := host.Config{
 		Cluster: chain.Hash{7}, Members: members(1), Self: self, Store: st, App: a, SnapshotEvery: 4,
-		Slots: host.Slots{Start: r.Start, Length: time.Second},
-		Log:   host.LogConfig{Machine: machine{a}, SnapshotEvery: 4, Trailing: 2},
-		Keys:  keyring.New(sign.KeyFromSeed(seed), func(id consensus.ID) (sign.PublicKey, error) { return public[id], nil }),
-		Sign:  func(content []byte) []byte { return ed25519.Sign(key, content) },
+		SignCoversCluster: true, // as a network of an earlier release states it, which keeps its signer
+		Slots:             host.Slots{Start: r.Start, Length: time.Second},
+		Log:               host.LogConfig{Machine: machine{a}, SnapshotEvery: 4, Trailing: 2},
+		Keys:              keyring.New(sign.KeyFromSeed(seed), func(id consensus.ID) (sign.PublicKey, error) { return public[id], nil }),
+		Sign:              func(content []byte) []byte { return ed25519.Sign(key, content) },
 		Verify: func(claims []consensus.Claim) (bad []int) {
 			for i, c := range claims {
 				if key := public[c.Author]; !ed25519.Verify(key[:], c.Content, c.Signature) {

@@ -1,11 +1,10 @@
 package blocks
 
 import (
-	"errors"
-
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/keyring"
 )
 
 // Rules verifies blocks, votes and evidence for one chain and protocol. It is immutable.
@@ -24,17 +23,5 @@ func (r *Rules) Domain(kind string) sign.Domain {
 
 // VerifyClaims returns the indexes of the consensus messages whose signatures are invalid.
 func (r *Rules) VerifyClaims(claims []consensus.Claim) []int {
-	var batch sign.Batch
-	domain := r.Domain("consensus")
-	for _, c := range claims {
-		key, err := sign.ParsePublicKey([]byte(c.Author))
-		if err != nil {
-			c.Signature = nil
-		}
-		batch.Add(domain, key, c.Content, c.Signature)
-	}
-	if bad, ok := errors.AsType[*sign.BatchError](batch.Verify()); ok {
-		return bad.Bad
-	}
-	return nil
+	return keyring.Verifier(r.Domain("consensus"), nil)(claims)
 }
