@@ -60,10 +60,10 @@ func TestChainThatIsBehindConsensusHasLostData(t *testing.T) {
 func TestOwnTimeMustBeConfirmedAndHaveBegun(t *testing.T) {
 	runRig(t, func(r *rig) {
 		_, a := r.startBFT()
-		r.ErrorContains(a.checkOwnTime(r.ctx, presentSlot), "do not confirm", "the tip is old, and no other clock is known")
+		r.ErrorContains(a.CheckOwnTime(r.ctx, presentSlot), "do not confirm", "the tip is old, and no other clock is known")
 		r.NoError(r.tree.Append(r.ctx, blockAfter(r.tip(), presentSlot-1, "")))
-		r.NoError(a.checkOwnTime(r.ctx, presentSlot))
-		r.ErrorContains(a.checkOwnTime(r.ctx, presentSlot+1), "do not confirm")
+		r.NoError(a.CheckOwnTime(r.ctx, presentSlot))
+		r.ErrorContains(a.CheckOwnTime(r.ctx, presentSlot+1), "do not confirm")
 	})
 }
 

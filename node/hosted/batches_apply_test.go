@@ -7,13 +7,14 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/blockapp"
 )
 
 // applyBatches applies a decision with one empty batch of each slot, and returns the tip.
 func (r *rig) applyBatches(a *batchApp, height uint64, slots ...chain.Slot) chain.Tip {
 	var payloads [][]byte
 	for _, slot := range slots {
-		payloads = append(payloads, batch{slot: slot}.encode())
+		payloads = append(payloads, blockapp.Batch{Slot: slot}.Encode())
 	}
 	merged, err := a.MergeByAuthor(r.ctx, payloads, make([]int, len(payloads)))
 	r.NoError(err)

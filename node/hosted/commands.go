@@ -71,12 +71,12 @@ func (m *machine) propose(ctx context.Context) error {
 // the chain in the future, blocks go on at half the rate until our clock has caught up.
 func (m *machine) nextSlot(tx *stm.Tx, since time.Time) chain.Slot {
 	tip := m.chain.Tip(tx)
-	from := m.earliest(tip.Point.Slot)
-	if tip.BlockNo > 0 && !m.reached(tx, m.Genesis.SlotStart(tip.Point.Slot)) {
+	from := m.Earliest(tip.Point.Slot)
+	if tip.BlockNo > 0 && !m.Reached(tx, m.Genesis.SlotStart(tip.Point.Slot)) {
 		from = since.Add(m.clockOffset(tx) + 2*m.Interval)
 	}
 	tx.Check(m.due(tx, from))
-	return m.slotAfter(tx, tip.Point.Slot)
+	return m.SlotAfter(tx, tip.Point.Slot)
 }
 
 // commitBlock is commit for a new block. If our own ledger refuses it, the slot is lost. If those of

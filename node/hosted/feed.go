@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/blockapp"
 	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/internal/gap"
@@ -41,7 +42,7 @@ const (
 
 func feedProtocol() request.Kind[feedQuestion, feedAnswer] {
 	return request.Kind[feedQuestion, feedAnswer]{
-		Name: gap.FeedName, Version: 1, QuestionBytes: 24, AnswerBytes: feedBytes + 2*blockBytesMax, Within: 3 * feedWait,
+		Name: gap.FeedName, Version: 1, QuestionBytes: 24, AnswerBytes: feedBytes + 2*blockapp.BlockBytesMax, Within: 3 * feedWait,
 	}
 }
 
@@ -122,7 +123,7 @@ func (f *feed) pull(ctx context.Context, c p2p.Conn) error {
 		case has.Base > next:
 			err = env.Sleep(ctx, feedWait)
 		case has.Tip < next:
-			err = env.Sleep(ctx, timeoutMin-env.Now(ctx).Sub(asked))
+			err = env.Sleep(ctx, blockapp.TimeoutMin-env.Now(ctx).Sub(asked))
 		default:
 			source.Essential = c.IsTrusted(ctx)
 			err = f.fetch(ctx, c.Peer, source, asker, has.Tip)
@@ -143,7 +144,7 @@ func (f *feed) fetch(ctx context.Context, peer p2p.PeerID, source *gap.Source, a
 		count, asked := min(uint64(upto-from)+1, feedBlocks), env.Now(ctx)
 		got, err := asker.Ask(feedQuestion{From: uint64(from), Count: count})
 		if len(got.Certificates) == 0 {
-			pause = timeoutMin + 10*env.Now(ctx).Sub(asked)
+			pause = blockapp.TimeoutMin + 10*env.Now(ctx).Sub(asked)
 		}
 		return gap.NewAnswer(got.Certificates, feedBlocks, feedBytes), err
 	}, func(height chain.BlockNo, raw []byte) error { return f.append(ctx, peer, height, raw) })

@@ -40,7 +40,7 @@ func (a forkApp) Prefer(ctx context.Context, pending [][]byte) error {
 	}
 	var branch []chain.Block
 	for _, payload := range slices.Backward(pending) {
-		b, err := a.decode(payload)
+		b, err := a.Decode(payload)
 		if err != nil {
 			return nil // this node could not build on its parent; the others refuse it
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/blockapp"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/stm"
@@ -74,12 +75,12 @@ func (g *gadgetApp) ValidateOn(ctx context.Context, pending [][]byte, payload []
 // checkAhead refuses a block from the future before the ledger sees it.
 func (g *gadgetApp) checkAhead(ctx context.Context, payload []byte) error {
 	_, block := splitPayload(payload)
-	h, err := headerOf(block)
+	h, err := blockapp.HeaderOf(block)
 	if err != nil {
 		return err
 	}
-	if ahead := g.blocks.Genesis.SlotStart(h.Slot()).Sub(env.Now(ctx)); ahead > clockTolerance {
-		return fmt.Errorf("hosted: block %v is %v ahead, limit is %v", h.Tip(), ahead, clockTolerance)
+	if ahead := g.blocks.Genesis.SlotStart(h.Slot()).Sub(env.Now(ctx)); ahead > blockapp.ClockTolerance {
+		return fmt.Errorf("hosted: block %v is %v ahead, limit is %v", h.Tip(), ahead, blockapp.ClockTolerance)
 	}
 	return nil
 }
@@ -87,9 +88,9 @@ func (g *gadgetApp) checkAhead(ctx context.Context, payload []byte) error {
 // add validates a payload on its parent.
 func (g *gadgetApp) add(ctx context.Context, parent chain.Tip, payload []byte) (chain.Tip, error) {
 	announced, raw := splitPayload(payload)
-	b, err := g.blocks.decode(raw)
+	b, err := g.blocks.Decode(raw)
 	if err == nil {
-		err = g.blocks.add(ctx, parent, b)
+		err = g.blocks.Execute(ctx, parent, b)
 	}
 	if err != nil {
 		return parent, err
@@ -124,11 +125,11 @@ func (g *gadgetApp) Apply(ctx context.Context, d consensus.Decided) (consensus.O
 }
 
 func (g *gadgetApp) Snapshot(ctx context.Context) (consensus.Snapshot, error) {
-	if g.blocks.applied.BlockNo > 0 {
-		return snapshotOf(g.blocks.applied), nil
+	if g.blocks.Applied.BlockNo > 0 {
+		return blockapp.SnapshotOf(g.blocks.Applied), nil
 	}
 	final, err := stm.Query(ctx, g.chain.Finalized)
-	return snapshotOf(final), err
+	return blockapp.SnapshotOf(final), err
 }
 
 func (g *gadgetApp) Restore(ctx context.Context, s consensus.Snapshot) error {

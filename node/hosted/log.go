@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/blockapp"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/internal/gap"
 	"github.com/synodkit/synod/stm"
@@ -46,7 +47,7 @@ func (a *adapter) completeLog(e *node.Engine, p host.Protocol) (err error) {
 	cfg := a.hostConfig()
 	m := &machine{adapter: a, gap: f.gap, review: newReview(a, f.gap), self: cfg.Self, marker: checkedMarker()}
 	e.Sessions = append(e.Sessions, m.review.session())
-	cfg.Log = host.LogConfig{Machine: m, CommandBytes: blockBytesMax, SnapshotEvery: a.Recent, Trailing: a.Recent}
+	cfg.Log = host.LogConfig{Machine: m, CommandBytes: blockapp.BlockBytesMax, SnapshotEvery: a.Recent, Trailing: a.Recent}
 	for _, member := range cfg.Members {
 		cfg.Log.Members = append(cfg.Log.Members, host.LogMember{ID: member.ID})
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/blockapp"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -38,7 +39,7 @@ func (c *logClock) offset(tx *stm.Tx, peers []time.Duration, tip time.Time) time
 	slices.Sort(clocks)
 	low, high := clocks[(len(clocks)-1)/2], clocks[len(clocks)/2]
 	var expected time.Duration
-	if high-low > clockTolerance {
+	if high-low > blockapp.ClockTolerance {
 		now := env.Time(tx)
 		if b := c.applied.Get(tx); b.made.Equal(tip) {
 			tip = tip.Add(now.Sub(b.at))

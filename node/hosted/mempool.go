@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/blockapp"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -17,10 +18,10 @@ type nodeMempool struct {
 // Transactions returns none for a payload that cannot be read, which then travels whole.
 func (m nodeMempool) Transactions(ctx context.Context, payload []byte) [][]byte {
 	if m.batches {
-		b, _ := decodeBatch(payload, batchTxsMax)
-		return b.txs
+		b, _ := blockapp.DecodeBatch(payload, blockapp.BatchTxsMax)
+		return b.Txs
 	}
-	b, err := blockOf(payload)
+	b, err := blockapp.BlockOf(payload)
 	if err != nil {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus/bullshark"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/blockapp"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/light"
 )
@@ -27,10 +28,10 @@ func TestBatchMustBeBoundedAndOfThePresent(t *testing.T) {
 		r.scope.Go("engine", func(ctx context.Context) error { return e.Run(ctx, r.tree) })
 		r.NoError(env.Sleep(r.ctx, time.Millisecond))
 		validate := func(slot chain.Slot, txs int) error {
-			return a.Validate(r.ctx, 1, batch{slot, make([][]byte, txs)}.encode())
+			return a.Validate(r.ctx, 1, blockapp.Batch{Slot: slot, Txs: make([][]byte, txs)}.Encode())
 		}
-		r.NoError(validate(presentSlot, batchTxsMax))
-		r.ErrorContains(validate(presentSlot, batchTxsMax+1), "a batch has more than")
+		r.NoError(validate(presentSlot, blockapp.BatchTxsMax))
+		r.ErrorContains(validate(presentSlot, blockapp.BatchTxsMax+1), "a batch has more than")
 		r.ErrorAs(validate(presentSlot+1, 1), new(*host.Later))
 		r.ErrorAs(validate(1, 1), new(*host.Later))
 	})

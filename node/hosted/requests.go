@@ -3,24 +3,17 @@ package hosted
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/blockapp"
 )
 
 var _ host.RequestPool = (*app)(nil)
 
-// requestTimeouts leave a transaction the time for gossip and for the next block.
-func (a *adapter) requestTimeouts() host.RequestTimeouts {
-	const month = 30 * 24 * time.Hour
-	block := min(a.Interval, month) + min(a.Timeout, month)
-	return host.RequestTimeouts{Forward: block, Complain: 4 * block}
-}
-
 func (a *app) PendingRequests(ctx context.Context, count int) ([]host.Request, error) {
-	return a.timed.choose(ctx, a.chain, 2*a.requestTimeouts().Forward, count)
+	return a.timed.Choose(ctx, a.chain, 2*blockapp.RequestTimeouts(a.Interval, a.Timeout).Forward, count)
 }
 
 func (a *app) AddRequest(ctx context.Context, from consensus.ID, request []byte) error {

@@ -1,4 +1,4 @@
-package hosted
+package blockapp
 
 import (
 	"context"
@@ -12,19 +12,19 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// transactionSource is the part of a node.Tree that timedTransactions reads.
-type transactionSource interface {
+// TransactionSource is the part of a chain and its pool that TimedTransactions reads.
+type TransactionSource interface {
 	Tip(*stm.Tx) chain.Tip
 	CandidateTransactions(ctx context.Context, count int) ([]host.Request, error)
 	NextTransactions(ctx context.Context, count int) ([]host.Request, error)
 	PendingTransactions(*stm.Tx) iter.Seq2[chain.Hash, []byte]
 }
 
-// timedTransactions chooses the transactions that the host times. A leader may be blamed only for one
+// TimedTransactions chooses the transactions that the host times. A leader may be blamed only for one
 // that this node's own block would hold, but finding that out takes a trial: the ledger makes a body, and
 // may execute it. A candidate is therefore timed unchecked at first, for too short a time to become
 // overdue. After that it is timed only while trials hold it.
-type timedTransactions struct {
+type TimedTransactions struct {
 	since map[chain.Hash]time.Time // when each candidate was first seen
 
 	held     []host.Request // by the last full trial and by all trials since
@@ -36,8 +36,8 @@ type timedTransactions struct {
 // limits what a lasting backlog costs, and by as much delays the timing of further transactions.
 const trialPause = 32
 
-// choose returns at most count requests. unchecked is for how long a candidate is timed without a trial.
-func (t *timedTransactions) choose(ctx context.Context, source transactionSource, unchecked time.Duration, count int) ([]host.Request, error) {
+// Choose returns at most count requests. unchecked is for how long a candidate is timed without a trial.
+func (t *TimedTransactions) Choose(ctx context.Context, source TransactionSource, unchecked time.Duration, count int) ([]host.Request, error) {
 	candidates, err := source.CandidateTransactions(ctx, count)
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (t *timedTransactions) choose(ctx context.Context, source transactionSource
 }
 
 // note remembers when the candidates were first seen, and forgets all others.
-func (t *timedTransactions) note(candidates []host.Request, now time.Time) {
+func (t *TimedTransactions) note(candidates []host.Request, now time.Time) {
 	since := make(map[chain.Hash]time.Time, len(candidates))
 	for _, r := range candidates {
 		since[r.ID] = now
@@ -70,7 +70,7 @@ func (t *timedTransactions) note(candidates []host.Request, now time.Time) {
 
 // try brings held up to date. A full trial is made if a candidate has waited for one. Between those, a
 // trial only confirms the transactions that a new block has passed over, so they end with a correct leader.
-func (t *timedTransactions) try(ctx context.Context, source transactionSource, candidates []host.Request, waited bool, count int) error {
+func (t *TimedTransactions) try(ctx context.Context, source TransactionSource, candidates []host.Request, waited bool, count int) error {
 	tip, err := stm.Query(ctx, source.Tip)
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (t *timedTransactions) try(ctx context.Context, source transactionSource, c
 
 // forgetGone drops the held transactions that are no longer pending. Those that node.Config.Select
 // supplies are candidates without being in the mempool.
-func (t *timedTransactions) forgetGone(ctx context.Context, source transactionSource) error {
+func (t *TimedTransactions) forgetGone(ctx context.Context, source TransactionSource) error {
 	if len(t.held) == 0 {
 		return nil
 	}

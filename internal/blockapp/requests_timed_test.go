@@ -1,4 +1,4 @@
-package hosted
+package blockapp
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// letters is a transactionSource whose transactions are letters. "!" is urgent.
+// letters is a TransactionSource whose transactions are letters. "!" is urgent.
 type letters struct {
 	pool       string
 	candidates string
@@ -100,7 +100,7 @@ func TestTimedTransactions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var got []step
 			require.NoError(t, sim.Run(1, func(ctx context.Context) error {
-				var timed timedTransactions
+				var timed TimedTransactions
 				source := new(letters)
 				for _, s := range steps {
 					source.pool, source.candidates, source.body = s.pool, s.candidates, s.body
@@ -110,7 +110,7 @@ func TestTimedTransactions(t *testing.T) {
 						if err := env.Sleep(ctx, time.Second); err != nil {
 							return err
 						}
-						requests, err := timed.choose(ctx, source, 2*time.Second, 3)
+						requests, err := timed.Choose(ctx, source, 2*time.Second, 3)
 						if err != nil {
 							return err
 						}

@@ -1,8 +1,7 @@
-package hosted
+package blockapp
 
 import (
 	"bytes"
-	"math"
 	"slices"
 	"testing"
 
@@ -21,13 +20,9 @@ func merge(t *testing.T, batches ...[][]byte) [][]byte {
 	var payloads [][]byte
 	var authors []int
 	for _, txs := range batches {
-		payloads, authors = append(payloads, batch{txs: txs}.encode()), append(authors, int(txs[0][0]))
+		payloads, authors = append(payloads, Batch{Txs: txs}.Encode()), append(authors, int(txs[0][0]))
 	}
-	raw, err := new(batchApp).MergeByAuthor(t.Context(), payloads, authors)
-	require.NoError(t, err)
-	merged, err := decodeBatch(raw, math.MaxInt)
-	require.NoError(t, err)
-	return merged.txs
+	return Merge(payloads, authors).Txs
 }
 
 // Author 0 comes first with three batches, each of which would fill the block.
@@ -53,18 +48,17 @@ func TestBatchesThatFitKeepTheirOrder(t *testing.T) {
 }
 
 func FuzzBatch(f *testing.F) {
-	f.Add(batch{7, [][]byte{[]byte("tx"), {}}}.encode())
-	f.Add(batch{txs: make([][]byte, 9)}.encode())
+	f.Add(Batch{7, [][]byte{[]byte("tx"), {}}}.Encode())
+	f.Add(Batch{Txs: make([][]byte, 9)}.Encode())
 	f.Add([]byte{0x01, 0x5b, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		b, err := decodeBatch(raw, 8)
+		b, err := DecodeBatch(raw, 8)
 		if err != nil {
 			return
 		}
-		require.LessOrEqual(t, len(b.txs), 8)
-		require.True(t, bytes.Equal(raw, b.encode()), "another encoding of %v", b)
-		merged, err := new(batchApp).MergeByAuthor(t.Context(), [][]byte{raw, nil}, []int{0, 1})
-		require.NoError(t, err)
-		require.Equal(t, raw, merged)
+		require.LessOrEqual(t, len(b.Txs), 8)
+		require.True(t, bytes.Equal(raw, b.Encode()), "another encoding of %v", b)
+		require.Equal(t, raw, Merge([][]byte{raw, nil}, []int{0, 1}).Encode())
+		require.EqualValues(t, b.Slot, BatchSlot(raw))
 	})
 }
