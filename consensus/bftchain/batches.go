@@ -1,0 +1,88 @@
+package bftchain
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/internal/blockapp"
+	"github.com/synodkit/synod/stm"
+)
+
+// batchApp is the application of a protocol with Traits.Merges. No validator knows which transactions will
+// come before its own, so each proposes a batch, and every node derives one block from each decision.
+type batchApp struct{ *app }
+
+// Prepare returns an empty payload if nothing is due, which lets the protocol rest.
+func (a *batchApp) Prepare(ctx context.Context, _ uint64, bytesMax int) ([]byte, error) {
+	if due, err := stm.Query(ctx, a.work); err != nil || !due {
+		return nil, err
+	}
+	parent := stm.Peek(ctx, a.tree.final)
+	slot := stm.Peek(ctx, func(tx *stm.Tx) chain.Slot { return a.clock.SlotAfter(tx, parent.tip.Point.Slot) })
+	txs, err := a.tree.pick(ctx, parent, chain.BodyBytesMax, a.tree.trialOn(parent, slot))
+	if err != nil {
+		return nil, err
+	}
+	b, room := blockapp.Batch{Slot: slot}, bytesMax-blockapp.ItemHeadBytes
+	for _, tx := range txs[:min(len(txs), blockapp.BatchTxsMax)] {
+		if room -= blockapp.ItemHeadBytes + len(tx); room < 0 {
+			break
+		}
+		b.Txs = append(b.Txs, tx)
+	}
+	return b.Encode(), nil
+}
+
+// Validate checks only the form and the time, because all nodes must agree whatever their tips.
+func (a *batchApp) Validate(ctx context.Context, _ uint64, payload []byte) error {
+	if len(payload) == 0 {
+		return nil
+	}
+	b, err := blockapp.DecodeBatch(payload, blockapp.BatchTxsMax)
+	if err != nil {
+		return err
+	}
+	return a.CheckBatchTime(ctx, b, payload)
+}
+
+func (a *batchApp) MergeByAuthor(_ context.Context, payloads [][]byte, authors []int) ([]byte, error) {
+	return blockapp.Merge(payloads, authors).Encode(), nil
+}
+
+func (a *batchApp) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {
+	block, err := a.Payload(ctx, d.Height) // a crash can leave the chain ahead of the decision log
+	if block == nil && err == nil {
+		block, err = a.derive(ctx, d.Payload)
+	}
+	if err != nil {
+		return consensus.Outcome{}, fmt.Errorf("bftchain: deriving block %d: %w", d.Height, err)
+	}
+	return a.app.Apply(ctx, consensus.Decided{Height: d.Height, Payload: block})
+}
+
+// derive returns the encoded block of a merged batch. It depends only on that batch and on the tip.
+func (a *batchApp) derive(ctx context.Context, payload []byte) ([]byte, error) {
+	merged, err := blockapp.DecodeBatch(payload, math.MaxInt)
+	if err != nil {
+		return nil, err
+	}
+	parent := stm.Peek(ctx, a.tree.final)
+	// Each decision takes a slot, so without this wait quick rounds would move the chain's time ahead.
+	if _, err := a.AwaitSlotAfter(ctx, parent.tip.Point.Slot); err != nil {
+		return nil, err
+	}
+	stm.Commit(ctx, a.UseUpSlot)
+	slot := max(merged.Slot, parent.tip.Point.Slot+1)
+	txs, err := a.tree.sift(parent, merged.Txs, a.tree.trialOn(parent, slot))
+	if err != nil {
+		return nil, err
+	}
+	b, err := a.tree.child(parent.tip, slot, txs)
+	if err != nil {
+		return nil, err
+	}
+	return a.Encode(b), nil
+}

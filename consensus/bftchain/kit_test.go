@@ -1,0 +1,193 @@
+package bftchain
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/mesh"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/registry/registrytest"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/sim/simnet"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
+
+// words is a ledger whose state lists distinct words. Only Apply refuses the word "poison".
+type words struct{}
+
+func (words) Parse(raw []byte) (string, error) {
+	if len(raw) == 0 || bytes.ContainsRune(raw, ' ') {
+		return "", errors.New("not a word")
+	}
+	return string(raw), nil
+}
+
+func (words) Check(s []string, word string) ([]string, error) {
+	if slices.Contains(s, word) {
+		return nil, errors.New("repeated")
+	}
+	return append(slices.Clip(s), word), nil
+}
+
+func (words) Body(txs [][]byte) []byte { return bytes.Join(txs, []byte(" ")) }
+
+func (words) Transactions(b chain.Block) ([][]byte, error) { return bytes.Fields(b.Body), nil }
+
+func (l words) Apply(s []string, b chain.Block) (_ []string, err error) {
+	for _, word := range strings.Fields(string(b.Body)) {
+		if word == "poison" {
+			return nil, errors.New("poisoned")
+		}
+		if s, err = l.Check(s, word); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+func (words) Encode(s []string) iter.Seq[[]byte] {
+	return slices.Values([][]byte{[]byte(strings.Join(s, " "))})
+}
+
+func (words) Decode(r io.Reader, _ chain.Block) ([]string, error) {
+	text, err := io.ReadAll(r)
+	return strings.Fields(string(text)), err
+}
+
+type (
+	wordConfig = Config[[]string, string]
+	wordNode   = Node[[]string, string]
+)
+
+const (
+	validators = 4
+	follower   = validators // its number
+)
+
+func keyOf(node int) sign.PrivateKey { return sign.KeyFromSeed([32]byte{byte(node + 1)}) }
+
+func genesisAt(start time.Time) chain.Genesis {
+	g := chain.Genesis{Network: "words", Start: start.UTC().Truncate(time.Millisecond), SlotLength: time.Millisecond}
+	for i := range validators {
+		public := keyOf(i).Public()
+		g.Keys = append(g.Keys, public[:])
+	}
+	return g
+}
+
+// network has four validators and a follower, which keep their stores between starts.
+type network struct {
+	*require.Assertions
+	ctx     context.Context
+	scope   *registry.Scope
+	net     *simnet.Net
+	configs [validators + 1]wordConfig
+	nodes   [validators + 1]*wordNode
+	stops   [validators + 1]func()
+	said    int // the number of words so far
+}
+
+func simulate(t *testing.T, p host.Protocol, slot time.Duration, script func(*network)) {
+	for seed := range long.Seeds(1, 10) {
+		report := sim.Run(seed, func(ctx context.Context) error {
+			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				defer s.Stop()
+				w := &network{Assertions: require.New(t), ctx: ctx, scope: s, net: simnet.New(simnet.Config{Latency: 10 * time.Millisecond})}
+				g := genesisAt(env.Now(ctx))
+				g.SlotLength = slot
+				for i := range w.configs {
+					w.configs[i] = wordConfig{Protocol: p, Genesis: g, Ledger: words{}, Key: keyOf(i), Store: store.NewMemory(), SnapshotEvery: 3, Retain: 1 + 3*i}
+				}
+				w.configs[follower].Key = sign.PrivateKey{}
+				script(w)
+				return nil
+			})
+		}, sim.StepsMax(100_000_000))
+		require.NoError(t, report.Err, "seed %d", seed)
+	}
+}
+
+func (w *network) start(nodes ...int) {
+	for _, i := range nodes {
+		var opened stm.Var[*wordNode]
+		run := func(ctx context.Context, s *registry.Scope) error {
+			n, err := Open(ctx, s, w.configs[i])
+			if err != nil {
+				return err
+			}
+			endpoint, err := w.net.Join(ctx, p2p.PeerID(strconv.Itoa(i)), simnet.NodeConfig{})
+			if err != nil {
+				return err
+			}
+			defer endpoint.Leave()
+			opened.Store(ctx, n)
+			return mesh.Run(ctx, mesh.Config{Network: endpoint, Sessions: n.Sessions, Dial: []string{"0", "1", "2", "3"}})
+		}
+		life := registry.Fork(w.scope, fmt.Sprint("node ", i), func(ctx context.Context) (struct{}, error) {
+			return struct{}{}, registry.Run(ctx, run)
+		})
+		w.True(w.within(time.Second, func(tx *stm.Tx) bool { return opened.Get(tx) != nil }), "node %d has not opened", i)
+		w.nodes[i] = opened.Load(w.ctx)
+		w.stops[i] = func() {
+			life.Cancel(context.Canceled)
+			_, err := life.Wait(w.ctx)
+			w.ErrorIs(err, context.Canceled)
+			w.configs[i].RequireState = true
+		}
+	}
+}
+
+func (w *network) within(d time.Duration, holds func(*stm.Tx) bool) bool {
+	end := env.Now(w.ctx).Add(d)
+	held, err := stm.Query(w.ctx, func(tx *stm.Tx) bool {
+		held := holds(tx)
+		tx.Check(held || env.Reached(tx, end))
+		return held
+	})
+	w.NoError(err, "%v", context.Cause(w.ctx))
+	return held
+}
+
+func (w *network) pass(d time.Duration) { w.NoError(env.Sleep(w.ctx, d)) }
+
+// say submits new words at a node, and waits until each is final there.
+func (w *network) say(node, count int) {
+	n := w.nodes[node]
+	for range count {
+		w.said++
+		word := fmt.Sprint("word", w.said)
+		_, err := n.Pool.Submit(w.ctx, []byte(word))
+		w.NoError(err)
+		final := w.within(3*time.Minute, func(tx *stm.Tx) bool { return slices.Contains(n.Chain.Selection(tx).State, word) })
+		w.True(final, "%s at node %d: %s", word, node, stm.Peek(w.ctx, n.Replica.Status).Explain(nil))
+	}
+}
+
+func (w *network) state(node int) []string {
+	return stm.Peek(w.ctx, w.nodes[node].Chain.Selection).State
+}
+
+func (w *network) tip(node int) chain.Tip { return stm.Peek(w.ctx, w.nodes[node].Chain.Tip) }
