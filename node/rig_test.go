@@ -197,6 +197,7 @@ func withStake(at func(s any, slot chain.Slot) (ledger.Epoch, bool)) option {
 func (r *rig) open(options ...option) *assembly {
 	n, err := newAssembly(r.config(options...))
 	r.NoError(err)
+	r.NoError(r.scope.Daemon(r.ctx, "inbox", n.conduct.keepListening))
 	r.NoError(n.open(r.ctx, r.scope))
 	return n
 }

@@ -5,6 +5,8 @@
 // The methods are those of p2p/libp2p's Network, which describes them and is checked against [All]. ID is
 // always p2p.PeerID. It is a type parameter because p2p/libp2p and p2p/mesh stand directly above p2p.
 //
+// An [AcceptGate] keeps two tasks from taking each other's streams.
+//
 // A test's wrapper that fakes a guard must return itself from Transport.
 //
 // # Concurrency

@@ -33,7 +33,7 @@ func assemble(c Config, g *blocks.Genesis) *Node {
 	n.conduct = newConduct(config,
 		func(tx *stm.Tx, peer p2p.PeerID) bool { return n.links.router.Essential(tx, peer) },
 		func(tx *stm.Tx, peer p2p.PeerID) bool { return n.links.router.Trusted(tx, peer) })
-	n.links = newLinks(config, n.conduct, dials, n.serve)
+	n.links = newLinks(config, n.conduct, dials)
 	n.origins = newOrigins(config, n.identity, n.blocks, n.links)
 	n.pool = txpool.New(txpool.Config{Limits: txpool.Limits(c.Mempool), Blocks: n.blocks, View: n.view, App: n.app, ClassOf: n.links.classOf})
 	n.txRelay = &txRelay{config: config, conduct: n.conduct, links: n.links, pool: n.pool}

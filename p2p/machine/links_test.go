@@ -134,6 +134,7 @@ func TestInboundStreamsAreEndedAndReportedWithTheirCause(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.config.MessageBytesMax, r.config.Tick = 3, time.Hour
 		r.start()
+		r.sleep(time.Millisecond) // a stream from before the start waits for parts that start beside the machine
 		ended := func(stream p2p.Stream) error {
 			gone, err := stm.Query(r.ctx, stream.Gone)
 			r.NoError(err)

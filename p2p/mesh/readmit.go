@@ -9,7 +9,12 @@ import (
 )
 
 // drop disconnects a peer that may come back, unlike one that the program disconnects from a shared host.
+// If another part needs the connection, it ends only the sessions of this run.
 func (r *runner) drop(peer p2p.PeerID) {
+	if r.inbox.Spares(peer) {
+		r.streams.reset(peer, p2p.CodeViolation)
+		return
+	}
 	r.Network.Disconnect(peer, p2p.CodeViolation)
 	if r.parked != nil {
 		r.parked.Excuse(peer)

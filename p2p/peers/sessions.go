@@ -61,6 +61,15 @@ func (x *Sessions) Open(tx *stm.Tx) []Key {
 	return keys
 }
 
+// Reset resets the streams of all sessions with a peer.
+func (x *Sessions) Reset(ctx context.Context, peer p2p.PeerID, code p2p.Code) {
+	for key, stream := range x.open.Load(ctx).All() {
+		if key.Peer == peer {
+			(*stream).Reset(code)
+		}
+	}
+}
+
 func compareKeys(a, b Key) int {
 	return cmp.Or(cmp.Compare(a.Peer, b.Peer), cmp.Compare(a.Protocol, b.Protocol), cmp.Compare(a.Role, b.Role))
 }

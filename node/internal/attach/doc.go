@@ -7,8 +7,9 @@
 //
 // # Concurrency
 //
-// The node runs [Attachment.Run] on one task, and accepts from [Attachment.Without] on another. The
-// second never waits for the first. A call of Attach begins only after the scope of the previous has ended.
+// The node runs [Attachment.Run] on a task of its own. Each call has a mesh.Inbox on the node's network,
+// and empties it whatever the attached code does, so the node's streams never wait for that code.
+// A call of Attach begins only after the scope of the previous has ended.
 //
 // # Errors
 //

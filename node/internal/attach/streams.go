@@ -16,11 +16,10 @@ const streamsMax = 16
 
 // streams lists the attached streams from their beginning to their Reset.
 //
-// It has a mutex in place of Vars, because Stream.Reset and Network.Handle get no context. Nothing
+// It has a mutex in place of Vars, because Stream.Reset gets no context. Nothing
 // else is called under that mutex, since a task that waits for a lock would block a simulation.
 type streams struct {
 	mu     sync.Mutex
-	served []string           // protocol IDs
 	links  map[link][]*stream // oldest first
 	count  uint64             // of all that have been listed
 	closed bool
@@ -42,18 +41,6 @@ type stream struct {
 }
 
 func newStreams() *streams { return &streams{links: map[link][]*stream{}} }
-
-func (l *streams) serve(protocols []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.served = append(l.served, protocols...)
-}
-
-func (l *streams) serves(protocol string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Contains(l.served, protocol)
-}
 
 // open takes a place before it calls dial, so that not even concurrent calls use the node's streams.
 func (l *streams) open(peer p2p.PeerID, dial func() (p2p.Stream, error)) (p2p.Stream, error) {
