@@ -21,6 +21,9 @@ type request struct {
 	fields   int  // that the listed keys share with key
 	key      any  // a pointer, or nil
 	resume   bool // the listing begins at key
+
+	given partialKey   // of key
+	value reflect.Type // of the table's values in the state's version
 }
 
 // parse reads a table's name, options that each begin with "@", and then "/" or ":" with a key. After
@@ -29,9 +32,9 @@ func (q queries) parse(query string) (req request, err error) {
 	end := strings.IndexAny(query+"/", "/:")
 	listing, encoded := strings.CutSuffix(query[:end], "@")
 	words := strings.Split(listing, "@")
-	table, ok := q[words[0]]
+	table, ok := q.tables[words[0]]
 	if !ok {
-		return req, fmt.Errorf("there is no table %.80q, only %q", query[:end], slices.Sorted(maps.Keys(q)))
+		return req, fmt.Errorf("there is no table %.80q, only %q", query[:end], slices.Sorted(maps.Keys(q.tables)))
 	}
 	req = request{table: table, listing: listing, resume: strings.HasPrefix(query[end:], ":")}
 	for _, option := range words[1:] {
@@ -40,7 +43,7 @@ func (q queries) parse(query string) (req request, err error) {
 		}
 	}
 	if end < len(query) {
-		req.key, err = table.parseKey(query[end+1:], encoded)
+		err = req.setKey(query[end+1:], encoded)
 	} else if req.fields > 0 {
 		err = errors.New("a prefix needs a key")
 	}
@@ -66,6 +69,31 @@ func (r *request) setOption(option string) error {
 	return err
 }
 
+// setKey refuses a key that lacks a field which the query compares. That field would count as zero, and the
+// query would find nothing.
+func (r *request) setKey(text string, encoded bool) (err error) {
+	if r.key, err = r.table.parseKey(text, encoded); err != nil || encoded {
+		return err
+	}
+	if r.given, err = inspectKey(text, r.table.key); err != nil {
+		return fmt.Errorf("the key of table %s: %w", r.table.name, err)
+	}
+	var want string
+	switch {
+	case r.given.missing == "":
+		return nil
+	case r.single():
+		want = "one entry needs all fields; to list entries by their first field, ask " + r.table.name + "@prefix1/KEY"
+	case r.given.fields < r.fields:
+		want = fmt.Sprintf("the prefix needs the first %d of its fields", r.fields)
+	case r.resume && r.given.gap:
+		want = "a listing can begin only at a key's first fields"
+	default:
+		return nil
+	}
+	return fmt.Errorf("the key of table %s lacks %s: %s", r.table.name, r.given.missing, want)
+}
+
 // parseKey returns a pointer to a key.
 func (s schema) parseKey(text string, encoded bool) (any, error) {
 	parse := parseInput
@@ -87,11 +115,17 @@ func (r request) single() bool { return r.key != nil && !r.resume && r.fields ==
 
 func (r request) span(table entries) span {
 	s := table.spanOf(bounds{prefix: r.key, fields: r.fields, backward: r.backward})
-	switch {
-	case r.resume && r.backward:
-		s.to = above(table.encodeKey(r.key))
-	case r.resume:
-		s.from = table.encodeKey(r.key)
+	if !r.resume {
+		return s
+	}
+	start := table.encodeKey(r.key)
+	if r.given.missing != "" { // the listing includes every key that has the given fields
+		start = table.spanOf(bounds{prefix: r.key, fields: r.given.fields}).from
+	}
+	if r.backward {
+		s.to = above(start)
+	} else {
+		s.from = start
 	}
 	return s
 }

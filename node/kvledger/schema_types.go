@@ -107,6 +107,8 @@ func describePlain(t reflect.Type, add func(reflect.Type) string) spec.Type {
 	switch zero := reflect.Zero(t); {
 	case t == reflect.TypeFor[sign.PublicKey]():
 		return spec.Type{Kind: "address"}
+	case t == reflect.TypeFor[time.Duration]():
+		return spec.Type{Kind: "int", Bits: t.Bits(), Duration: true}
 	case t.Kind() == reflect.Bool, t.Kind() == reflect.String:
 		return spec.Type{Kind: t.Kind().String()}
 	case zero.CanUint():

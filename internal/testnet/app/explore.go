@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
@@ -45,6 +46,11 @@ func (n *Node) Ledger(ctx context.Context) (Ledger, error) {
 		actions = a.ActionsOf(schema.Version)
 	}
 	l := api.Ledger{Name: a.Name, Tables: append([]string{}, a.Tables...), Addresses: map[string][]string{}, Genesis: n.identity.Genesis}
+	if schema != nil {
+		l.Tables = slices.DeleteFunc(l.Tables, func(name string) bool { // the dashboard and the commands would list them
+			return slices.ContainsFunc(schema.TableTypes, func(t spec.TableSchema) bool { return t.Name == name && t.OfOtherVersion })
+		})
+	}
 	l.ChecksumAddresses = a.codec != nil
 	for _, action := range actions {
 		for _, f := range action.Fields {

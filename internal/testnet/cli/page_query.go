@@ -23,7 +23,7 @@ func (f valueFormat) answerPage(verb, query, value string, height uint64) *displ
 	}
 	table := f.tableOf(query)
 	entries := v.member("entries")
-	if isListing(v) {
+	if isListing(v) && !(f.app.KVLedger && strings.HasPrefix(query, "@")) { // a view's answer may look like one
 		page.Line("%s %s at block %d.", verb, display.Count(len(entries.members), "entry", "entries"), height)
 		f.addEntries(page, entries.members, table)
 		if next := v.member("next").text; next != "" {
@@ -80,6 +80,11 @@ func isListing(v jsonValue) bool {
 // tableOf returns the types of a query's answer, or none.
 func (f valueFormat) tableOf(query string) (none spec.TableSchema) {
 	words := strings.Split(query[:strings.IndexAny(query+"/", "/:")], "@")
+	for _, view := range f.schema.Views {
+		if slices.Equal(words, []string{"", view.Name}) {
+			return spec.TableSchema{Value: view.Answer}
+		}
+	}
 	i := slices.IndexFunc(f.schema.TableTypes, func(t spec.TableSchema) bool { return t.Name == words[0] })
 	if i < 0 || slices.Contains(words[1:], "hex") {
 		return none
@@ -158,6 +163,18 @@ func (f valueFormat) addTables(page *display.Page) {
 		rows = append(rows, []string{name, f.typeText(t.Key), f.typeText(t.Value)})
 	}
 	page.Table([]string{"Table", "Key", "Value"}, rows)
+}
+
+// addViews lists the views that the node has described.
+func (f valueFormat) addViews(page *display.Page) {
+	var rows [][]string
+	for _, v := range f.schema.Views {
+		rows = append(rows, []string{"@" + v.Name, f.typeText(v.Args), f.typeText(v.Answer)})
+	}
+	if rows != nil {
+		page.Blank()
+		page.Table([]string{"View", "Arguments", "Answer"}, rows)
+	}
 }
 
 // typeText names a type's kind, or the fields of a struct.

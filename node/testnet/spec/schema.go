@@ -9,6 +9,7 @@ type Schema struct {
 	DefaultFee uint64          `json:"default_fee"`
 	Actions    []ActionSchema  `json:"actions"`
 	TableTypes []TableSchema   `json:"table_types"`
+	Views      []ViewSchema    `json:"views,omitempty"`
 	Types      map[string]Type `json:"types"`
 }
 
@@ -25,6 +26,17 @@ type TableSchema struct {
 	Key         string   `json:"key"`
 	Value       string   `json:"value"`
 	OtherValues []string `json:"other_values,omitempty"` // the types of its values in other versions
+
+	// OfOtherVersion says that the version in force lacks the table. A query that finds nothing there fails.
+	OfOtherVersion bool `json:"of_other_version,omitempty"`
+}
+
+// ViewSchema names the types of a view, which are the same in all versions.
+type ViewSchema struct {
+	Name     string   `json:"name"`
+	Args     string   `json:"args"`
+	Answer   string   `json:"answer"`
+	Versions []uint32 `json:"versions"` // on whose states it answers
 }
 
 // Type describes the encoding of a value.
@@ -37,6 +49,9 @@ type Type struct {
 	Key    string      `json:"key,omitempty"`    // of a map
 	Elem   string      `json:"elem,omitempty"`   // of a list, a map or an optional
 	Fields []TypeField `json:"fields,omitzero"`  // of a struct or a tuple
+
+	// Duration marks an int that counts nanoseconds. It is no kind, because clients refuse an unknown kind.
+	Duration bool `json:"duration,omitempty"`
 }
 
 // TypeField is a field of a struct or a tuple.
