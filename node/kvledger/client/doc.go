@@ -1,5 +1,6 @@
 // Package client is for the wallets and indexers of a kvledger chain. It sends transactions, reads
-// tables and follows final blocks through one node's HTTP interface. docs/guides/write-a-client.md
+// tables, calls views and follows final blocks through one node's HTTP interface.
+// docs/guides/write-a-client.md
 // shows its use.
 //
 // A payment, which here means any transaction that a caller asks for, keeps its nonce until a final block

@@ -8,3 +8,6 @@ export const outcome: Outcome = await client.send(key, "send", { Amount: 5n }, {
 export const balance: number = await client.balance(key.address);
 export const past: bigint = await client.at(outcome.height).balance(key.address);
 for await (const block of client.blocks(1)) client.blocks(block.height + 1, { prev: block.hash, prevTime: block.time });
+export const newest: number = await client.height();
+export const answer: unknown = await client.at(newest).call("owned", { Owner: key.address });
+for await (const entry of client.list("bank.balances", { backward: true })) client.query("bank.balances", entry.key);

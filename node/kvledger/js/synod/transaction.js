@@ -6,6 +6,7 @@ import { bigEndian, checkedBytes, fromHex, sha256, toHex, utf8 } from "./bytes.j
 import { cborInteger, cborString, header, Major } from "./cbor.js";
 import { need } from "./errors.js";
 import { checkedInteger } from "./integers.js";
+import { checkedTime } from "./time.js";
 import { encodeValue } from "./values.js";
 
 /**
@@ -41,7 +42,7 @@ export function txContent(schema, sender, action, args, terms) {
     cborString(encodeValue(schema.types, type, args, action)),
   ];
   const budget = checkedInteger(terms.budget ?? 0, "budget", "uint", 32);
-  const expires = checkedInteger(terms.expires ?? 0, "expires", "int");
+  const expires = checkedTime(terms.expires ?? 0, "expires");
   if (budget || expires) {
     need(schema.rules >= 1, "a budget or an expiry needs Rules 1, and the chain has Rules 0");
     items.push(cborInteger(budget), cborInteger(expires));
@@ -68,6 +69,6 @@ export async function signTransaction(schema, key, action, args, terms) {
  * @param {Schema} schema @param {Terms} terms
  */
 export function randomExpiry(schema, terms) {
-  if (!schema.rules || checkedInteger(terms.expires ?? 0, "expires", "int")) return 0;
+  if (!schema.rules || checkedTime(terms.expires ?? 0, "expires")) return 0;
   return 2 ** 36 + Number(crypto.getRandomValues(new BigUint64Array(1))[0] % 2n ** 37n);
 }

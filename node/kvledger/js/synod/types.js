@@ -5,14 +5,16 @@
  * @typedef {bigint | number | string} Integer A number must be a safe integer, and text decimal.
  * @typedef {{name: string, type: string, int_key?: number, omit?: string,
  *   flag?: string, help?: string, default?: string, own_text?: boolean}} Field
- * @typedef {{kind: string, bits?: number, length?: number, key?: string, elem?: string, fields?: Field[]}} Type
+ * @typedef {{kind: string, bits?: number, duration?: boolean, length?: number, key?: string, elem?: string, fields?: Field[]}} Type
  * @typedef {Record<string, Type>} Types
  * @typedef {{genesis: string, version: number, rules: number, default_fee: Integer, types: Types, checksum_addresses?: boolean,
  *   actions: {name: string, help?: string, type: string}[],
- *   table_types?: {name: string, key: string, value: string, other_values?: string[]}[]}} Schema
+ *   table_types?: {name: string, key: string, value: string, other_values?: string[], of_other_version?: boolean}[],
+ *   views?: {name: string, args: string, answer: string, versions: number[]}[]}} Schema
+ * @typedef {{prefix?: object, from?: unknown, backward?: boolean}} Span prefix has the first fields of a key, and from is a whole key.
  * @typedef {{address: string, sign(message: Bytes): Promise<Uint8Array>}} Key
  * @typedef {Record<string, unknown>} Args The fields of an action, by their names in the schema.
- * @typedef {{fee?: Integer, budget?: Integer, expires?: Integer}} Terms
+ * @typedef {{fee?: Integer, budget?: Integer, expires?: Integer | Date | {epochMilliseconds: number}}} Terms
  * @typedef {{kind: string, values?: string[], hex?: string[]}} LedgerEvent
  * @typedef {{failure?: string, reason?: string, events?: LedgerEvent[]}} Receipt
  * @typedef {{hash: string, height: number, receipt: Receipt}} Outcome

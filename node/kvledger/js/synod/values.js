@@ -6,6 +6,7 @@ import { bigEndian, checkedBytes, fromHex, toHex, utf8 } from "./bytes.js";
 import { cborArray, cborFloat, cborInteger, cborMap, cborString, Major, readFloat, readItem, Simple } from "./cbor.js";
 import { need, SynodError } from "./errors.js";
 import { checkedInteger } from "./integers.js";
+import { checkedDuration, checkedTime, toNanoseconds } from "./time.js";
 
 /** @param {Field} field */
 function fieldKey(field) {
@@ -25,14 +26,23 @@ function checkedList(value, path, length) {
  * @param {Types} types @param {string} name @param {any} value @returns {string}
  */
 export function encodeValue(types, name, value, path = "value") {
-  const { kind, bits, length, key = "", elem = "", fields = [] } = types[name];
+  return encode(types, name, value, path, false);
+}
+
+/**
+ * @param {Types} types @param {string} name @param {any} value @param {string} path
+ * @param {boolean} stored The value comes from the chain, so its units are right however odd they look.
+ * @returns {string}
+ */
+function encode(types, name, value, path, stored) {
+  const { kind, bits, duration, length, key = "", elem = "", fields = [] } = types[name];
   need(value !== undefined, `${path} is missing`);
   switch (kind) {
     case "bool":
       need(typeof value === "boolean", `${path}: want true or false`);
       return value ? Simple.true : Simple.false;
     case "uint": case "int": case "bigint":
-      return cborInteger(checkedInteger(value, path, kind, bits));
+      return cborInteger(duration && !stored ? checkedDuration(value, path) : checkedInteger(value, path, kind, bits));
     case "float":
       need(typeof value === "number", `${path}: want a number`);
       return cborFloat(bits === 32 ? Math.fround(value) : value);
@@ -45,15 +55,16 @@ export function encodeValue(types, name, value, path = "value") {
     case "cbor":
       return checkedBytes(value, path);
     case "time":
-      return value === null ? Simple.null : cborInteger(checkedInteger(value, path, "int"));
+      if (value === null) return Simple.null;
+      return cborInteger(stored ? checkedInteger(value, path, "int") : checkedTime(value, path));
     case "optional":
-      return value === null ? Simple.null : encodeValue(types, elem, value, path);
+      return value === null ? Simple.null : encode(types, elem, value, path, stored);
     case "list":
-      return cborArray(checkedList(value, path, length).map((item, i) => encodeValue(types, elem, item, `${path}[${i}]`)));
+      return cborArray(checkedList(value, path, length).map((item, i) => encode(types, elem, item, `${path}[${i}]`, stored)));
     case "map":
       return cborMap(checkedList(value, path).map((pair) => {
         const [k, v] = checkedList(pair, `a pair of ${path}`, 2);
-        return [encodeValue(types, key, k, `a key of ${path}`), encodeValue(types, elem, v, `${path}[${k}]`)];
+        return [encode(types, key, k, `a key of ${path}`, stored), encode(types, elem, v, `${path}[${k}]`, stored)];
       }));
     case "struct": case "tuple": {
       need(value && typeof value === "object", `${path}: want an object`);
@@ -63,7 +74,7 @@ export function encodeValue(types, name, value, path = "value") {
       }
       const items = fields.map((field) => {
         if (field.omit && value[field.name] === undefined) return field.omit;
-        return encodeValue(types, field.type, value[field.name], `${path}.${field.name}`);
+        return encode(types, field.type, value[field.name], `${path}.${field.name}`, stored);
       });
       if (kind === "tuple") return cborArray(items);
       return cborMap(fields.flatMap((field, i) => items[i] === field.omit ? [] : [[fieldKey(field), items[i]]]));
@@ -122,7 +133,7 @@ export function decodeValue(types, name, hex) {
 export function decodeOneOf(types, names, hex) {
   const exact = names.find((name) => {
     try {
-      return encodeValue(types, name, decodeValue(types, name, hex)) === hex;
+      return encode(types, name, decodeValue(types, name, hex), "value", true) === hex;
     } catch {
       return false;
     }
@@ -135,14 +146,16 @@ export function decodeOneOf(types, names, hex) {
  * @param {Types} types @param {string} name @param {any} value @returns {string}
  */
 export function encodeKey(types, name, value, path = "key") {
-  const { kind, bits, length, elem = "", fields = [] } = types[name];
+  const { kind, bits, duration, length, elem = "", fields = [] } = types[name];
   switch (kind) {
     case "string": {
       const hex = value instanceof Uint8Array ? toHex(value) : utf8(value, path);
       return hex.replace(/../g, (byte) => byte === "00" ? "00ff" : byte) + "0001";
     }
-    case "uint": case "int":
-      return bigEndian(checkedInteger(value, path, kind, bits) + (kind === "int" ? 2n ** 63n : 0n), 8);
+    case "uint": case "int": {
+      const n = duration ? toNanoseconds(value, path) : checkedInteger(value, path, kind, bits);
+      return bigEndian(n + (kind === "int" ? 2n ** 63n : 0n), 8);
+    }
     case "bytes":
       return checkedBytes(value, path, length);
     case "address":

@@ -11,7 +11,7 @@ export declare class Payment {
     journal: Journal;
     key: Key;
     action: string;
-    args: Args;
+    args: any;
     terms: SendOptions;
     signal: AbortSignal;
     sender: string;

@@ -13,6 +13,7 @@ export type Field = {
 export type Type = {
     kind: string;
     bits?: number;
+    duration?: boolean;
     length?: number;
     key?: string;
     elem?: string;
@@ -36,7 +37,19 @@ export type Schema = {
         key: string;
         value: string;
         other_values?: string[];
+        of_other_version?: boolean;
     }[];
+    views?: {
+        name: string;
+        args: string;
+        answer: string;
+        versions: number[];
+    }[];
+};
+export type Span = {
+    prefix?: object;
+    from?: unknown;
+    backward?: boolean;
 };
 export type Key = {
     address: string;
@@ -46,7 +59,9 @@ export type Args = Record<string, unknown>;
 export type Terms = {
     fee?: Integer;
     budget?: Integer;
-    expires?: Integer;
+    expires?: Integer | Date | {
+        epochMilliseconds: number;
+    };
 };
 export type LedgerEvent = {
     kind: string;
@@ -112,14 +127,16 @@ export type Options = {
  * @typedef {bigint | number | string} Integer A number must be a safe integer, and text decimal.
  * @typedef {{name: string, type: string, int_key?: number, omit?: string,
  *   flag?: string, help?: string, default?: string, own_text?: boolean}} Field
- * @typedef {{kind: string, bits?: number, length?: number, key?: string, elem?: string, fields?: Field[]}} Type
+ * @typedef {{kind: string, bits?: number, duration?: boolean, length?: number, key?: string, elem?: string, fields?: Field[]}} Type
  * @typedef {Record<string, Type>} Types
  * @typedef {{genesis: string, version: number, rules: number, default_fee: Integer, types: Types, checksum_addresses?: boolean,
  *   actions: {name: string, help?: string, type: string}[],
- *   table_types?: {name: string, key: string, value: string, other_values?: string[]}[]}} Schema
+ *   table_types?: {name: string, key: string, value: string, other_values?: string[], of_other_version?: boolean}[],
+ *   views?: {name: string, args: string, answer: string, versions: number[]}[]}} Schema
+ * @typedef {{prefix?: object, from?: unknown, backward?: boolean}} Span prefix has the first fields of a key, and from is a whole key.
  * @typedef {{address: string, sign(message: Bytes): Promise<Uint8Array>}} Key
  * @typedef {Record<string, unknown>} Args The fields of an action, by their names in the schema.
- * @typedef {{fee?: Integer, budget?: Integer, expires?: Integer}} Terms
+ * @typedef {{fee?: Integer, budget?: Integer, expires?: Integer | Date | {epochMilliseconds: number}}} Terms
  * @typedef {{kind: string, values?: string[], hex?: string[]}} LedgerEvent
  * @typedef {{failure?: string, reason?: string, events?: LedgerEvent[]}} Receipt
  * @typedef {{hash: string, height: number, receipt: Receipt}} Outcome
