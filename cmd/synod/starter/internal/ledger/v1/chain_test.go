@@ -38,9 +38,11 @@ func TestNameBelongsToItsFirstClaimant(t *testing.T) {
 // Four simulated nodes must agree on every block, despite power losses and partitions.
 func TestNodesAgree(t *testing.T) {
 	simulation := kvledgertest.Simulation[Op]{
-		Next: func(r *rand.Rand, _ int) Op {
+		// The Context shows the tables, so that an action can refer to what exists.
+		NextOn: func(_ *kvledger.Context, r *rand.Rand, _ int) Op {
 			return Op{Claim: &Claim{Name: fmt.Sprint("name", r.IntN(100))}}
 		},
+		Report: t.Output(), // the successes of each action
 	}
 	simulation.Protocols = builtin.Catalog().Where(func(e catalog.Entry) bool { return e.Name == "tendermint" })
 	require.NoError(t, kvledgertest.Simulate(App(), simulation))
