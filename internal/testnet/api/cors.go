@@ -41,7 +41,7 @@ func AllowOrigins(origins []string, next http.Handler) http.Handler {
 			return
 		}
 		header.Set("Access-Control-Allow-Methods", "GET, HEAD, POST")
-		header.Set("Access-Control-Allow-Headers", "Content-Type, If-None-Match")
+		header.Set("Access-Control-Allow-Headers", "Content-Type, If-None-Match, Last-Event-ID")
 		header.Set("Access-Control-Max-Age", "600")
 		w.WriteHeader(http.StatusNoContent)
 	})

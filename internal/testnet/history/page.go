@@ -1,0 +1,163 @@
+package history
+
+import (
+	"context"
+	"encoding/binary"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/stm"
+)
+
+// lagWait is how long a page waits for the index to reach its first block.
+const lagWait = 3 * time.Second
+
+// pageRequest is a checked request for a page.
+type pageRequest struct {
+	terms  []term
+	before *cursor // nil for the newest page
+}
+
+// Page returns the items before a cursor, or the newest for "". It takes no turn, so it is not for clients.
+func (x *Index) Page(ctx context.Context, f api.HistoryFilter, before string) (api.HistoryPage, error) {
+	r, err := x.preparePage(ctx, f, before)
+	if err != nil {
+		return api.HistoryPage{}, err
+	}
+	return x.readPage(ctx, r)
+}
+
+// preparePage checks a request, and gives the index some time to catch up. A client that has just seen
+// its transaction become final then finds that transaction in the newest page.
+func (x *Index) preparePage(ctx context.Context, f api.HistoryFilter, before string) (r pageRequest, err error) {
+	if r.terms, err = x.termsOf(f); err != nil {
+		return r, err
+	}
+	first := x.endOf(stm.Peek(ctx, x.cfg.Finalized))
+	if before != "" {
+		if first, err = x.parseCursor(before); err != nil {
+			return r, err
+		}
+		r.before = &first
+	}
+	deadline := env.Now(ctx).Add(lagWait)
+	return r, stm.Await(ctx, func(tx *stm.Tx) bool {
+		v := x.view.Get(tx)
+		tip := x.endOf(v.Tip)
+		decided := v.closed == "" && (tip.height >= first.height || tip.seconds > first.seconds)
+		return decided || env.Reached(tx, deadline)
+	})
+}
+
+func (x *Index) readPage(ctx context.Context, r pageRequest) (page api.HistoryPage, _ error) {
+	_, err := x.reading(ctx, func(v view) (err error) {
+		before := x.endOf(v.Tip)
+		page = api.HistoryPage{Since: uint64(v.Since), Height: uint64(v.Tip.BlockNo), Latest: before.String()}
+		if r.before != nil {
+			before = *r.before
+		}
+		if err := x.checkChain(ctx, v, before); err != nil {
+			return err
+		}
+		page.Items, page.Next, err = x.itemsBefore(ctx, v, r.terms, before.place)
+		return err
+	})
+	return page, err
+}
+
+// itemsBefore returns the items of a page, and the cursor of the next page if there may be one.
+func (x *Index) itemsBefore(ctx context.Context, v view, terms []term, before place) (_ []api.HistoryItem, next string, _ error) {
+	found := collected{items: []api.HistoryItem{}}
+	blocks := x.blocksWith(terms[0], v.Since, before.height)
+	if len(terms) == 2 {
+		blocks = x.blocksWithBoth(terms[0], terms[1], v.Since, before.height)
+	}
+	for block, err := range blocks {
+		if err != nil {
+			return nil, "", err
+		}
+		if block.unsearched {
+			end, err := x.endAt(ctx, v, block.height)
+			return found.items, end.String(), err
+		}
+		for _, number := range slices.Backward(block.numbers) {
+			if block.height == before.height && number >= before.number {
+				continue
+			}
+			if found.full() {
+				return found.items, found.last.String(), nil
+			}
+			if err := found.add(x, place{block.height, number}); err != nil {
+				return nil, "", err
+			}
+		}
+	}
+	return found.items, "", nil
+}
+
+// matches are the items of one block that a search has found.
+type matches struct {
+	height     chain.BlockNo
+	numbers    []uint32
+	unsearched bool // the search has used up its lookups, and must go on with this block
+}
+
+// blocksWith yields the blocks with since < height <= top that have a term, newest first.
+func (x *Index) blocksWith(t term, since, top chain.BlockNo) iter.Seq2[matches, error] {
+	return func(yield func(matches, error) bool) {
+		if top <= since {
+			return
+		}
+		for entry, err := range x.cfg.Store.Scan(t.key(top), t.key(since)) {
+			if err != nil {
+				yield(matches{}, err)
+				return
+			}
+			height := chain.BlockNo(^binary.BigEndian.Uint64(entry.Key[len(entry.Key)-8:]))
+			if !yield(matches{height: height, numbers: decodeNumbers(entry.Value)}, nil) {
+				return
+			}
+		}
+	}
+}
+
+// newestBlock returns the first block of blocksWith, or one without numbers.
+func (x *Index) newestBlock(t term, since, top chain.BlockNo) (matches, error) {
+	for block, err := range x.blocksWith(t, since, top) {
+		return block, err
+	}
+	return matches{}, nil
+}
+
+// blocksWithBoth is blocksWith for two terms. Each term skips to the other's next block, so the search
+// costs as much as the rarer term. Keys for each pair of a kind and a value would nearly double the index.
+func (x *Index) blocksWithBoth(a, b term, since, top chain.BlockNo) iter.Seq2[matches, error] {
+	return func(yield func(matches, error) bool) {
+		for lookups := 0; top > since; lookups += 2 {
+			if lookups >= lookupsMax {
+				yield(matches{height: top, unsearched: true}, nil)
+				return
+			}
+			first, err := x.newestBlock(a, since, top)
+			var second matches
+			if err == nil {
+				second, err = x.newestBlock(b, since, first.height)
+			}
+			if err != nil {
+				yield(matches{}, err)
+				return
+			}
+			top = second.height // 0 if a term has no further block
+			if top > since && first.height == top {
+				if !yield(matches{height: top, numbers: intersect(first.numbers, second.numbers)}, nil) {
+					return
+				}
+				top--
+			}
+		}
+	}
+}
