@@ -30,4 +30,10 @@
  * @typedef {{genesis?: string, journal?: Journal, timeout?: number, poll?: number, fetch?: typeof fetch}} Options
  */
 
+/**
+ * @typedef {{kind?: string, value?: string}} HistoryFilter The kind of any event, and the sender or any value of any event.
+ * @typedef {{cursor: string, height: number, time: string, tx?: string, action?: string, from?: string, receipt: Receipt}} HistoryItem
+ * @typedef {{items: HistoryItem[], next?: string, since: number, height: number, latest: string}} HistoryPage
+ */
+
 export {};

@@ -122,6 +122,26 @@ export type Options = {
     poll?: number;
     fetch?: typeof fetch;
 };
+export type HistoryFilter = {
+    kind?: string;
+    value?: string;
+};
+export type HistoryItem = {
+    cursor: string;
+    height: number;
+    time: string;
+    tx?: string;
+    action?: string;
+    from?: string;
+    receipt: Receipt;
+};
+export type HistoryPage = {
+    items: HistoryItem[];
+    next?: string;
+    since: number;
+    height: number;
+    latest: string;
+};
 /**
  * @typedef {Uint8Array<ArrayBuffer>} Bytes
  * @typedef {bigint | number | string} Integer A number must be a safe integer, and text decimal.
@@ -150,5 +170,10 @@ export type Options = {
  * @typedef {{getItem(name: string): string | null | undefined | Promise<string | null | undefined>,
  *   setItem(name: string, value: string): unknown, removeItem(name: string): unknown}} Journal
  * @typedef {{genesis?: string, journal?: Journal, timeout?: number, poll?: number, fetch?: typeof fetch}} Options
+ */
+/**
+ * @typedef {{kind?: string, value?: string}} HistoryFilter The kind of any event, and the sender or any value of any event.
+ * @typedef {{cursor: string, height: number, time: string, tx?: string, action?: string, from?: string, receipt: Receipt}} HistoryItem
+ * @typedef {{items: HistoryItem[], next?: string, since: number, height: number, latest: string}} HistoryPage
  */
 export {};
