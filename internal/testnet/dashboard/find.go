@@ -90,13 +90,16 @@ func routeOf(kind, id string) (string, error) {
 	case "headers", "chain":
 		from, limit, _ := strings.Cut(id, "+")
 		return "/" + kind + "?" + url.Values{"from": {from}, "limit": {limit}}.Encode(), nil
+	case "history":
+		before, value, _ := strings.Cut(id, "+")
+		return api.HistoryFilter{Value: value}.Path("before", before), nil
 	case "block", "tx", "account", "query":
 		if id == "" || len(id) > queryBytesMax {
 			return "", invalid("the search has %d bytes, want a height, hash, account or key of 1 to %d", len(id), queryBytesMax)
 		}
 		return "/" + kind + "/" + strings.ReplaceAll(url.PathEscape(id), ".", "%2E"), nil // ".." must not move up
 	}
-	return "", invalid("kind is %.40q, want block, tx, account, query, validators, ledger, headers or chain", kind)
+	return "", invalid("kind is %.40q, want block, tx, account, query, validators, ledger, history, headers or chain", kind)
 }
 
 // worthAsking returns the preferred node, and then the others that answer, best first. It leaves out
@@ -108,8 +111,8 @@ func worthAsking(nodes []nodeState, preferred, kind string) (out []nodeState) {
 	}
 	for _, n := range nodes {
 		// Each node has a mempool of its own. An entry that the best node lacks is absent, whatever a
-		// node that lags still holds.
-		repeats := kind != "tx" && slices.ContainsFunc(out, func(asked nodeState) bool {
+		// node that lags still holds. Only some nodes may keep a history.
+		repeats := kind != "tx" && kind != "history" && slices.ContainsFunc(out, func(asked nodeState) bool {
 			return kind == "query" || asked.Status.Tip == n.Status.Tip && asked.Status.Oldest <= n.Status.Oldest
 		})
 		if !n.Silent && !repeats {

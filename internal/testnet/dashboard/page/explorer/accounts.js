@@ -4,6 +4,7 @@ import { html } from "../lib/dom.js";
 import { grouped } from "../lib/format.js";
 import { card, code, facts, heading, link, note, table } from "../lib/widgets.js";
 import { toChecksumAddress } from "../synod.js";
+import { historyCard } from "./history.js";
 
 /** Returns all names that stand for an address. An account comes before a node of the same name. @param {Network} network */
 export const addressBook = (network) => [...network.accounts ?? [], ...network.payees ?? []];
@@ -34,7 +35,7 @@ export async function accountPage(visit) {
     Address: code(shown), "In hexadecimal": shown !== address && code(address),
     Balance: grouped(balance), "Next nonce": next_nonce, "Read on": node,
   });
-  return { content: [card(heading(`Account ${nameOf(address, visit.network) ?? ""}`), summary)], live: true };
+  return { content: [card(heading(`Account ${nameOf(address, visit.network) ?? ""}`), summary), await historyCard(address, visit)], live: true };
 }
 
 /** Lists the ways into the ledger's state: its tables, and the accounts that have names. @param {Visit} visit @returns {Promise<Page>} */

@@ -27,9 +27,16 @@ function shownValue(value, label, world) {
   return label === "tokens" && /^\d+$/.test(value) ? grouped(value) : code(value);
 }
 
-/** @param {Receipt["events"]} events @param {World} world */
-export const eventTable = (events, world) => events && table(events.map(({ kind, values = [] }) => {
+/** @param {string} kind @param {string[]} values @param {World} world */
+function shownValues(kind, values, world) {
   const names = labelsOf(kind, values, world);
-  const shown = values.map((value, i) => html("span", {}, names[i] && html("span", { class: "quiet" }, `${names[i]} `), shownValue(value, names[i], world)));
-  return { Event: kind, Values: html("div", { class: "pairs" }, ...shown) };
-}));
+  return values.map((value, i) => html("span", {}, names[i] && html("span", { class: "quiet" }, `${names[i]} `), shownValue(value, names[i], world)));
+}
+
+/** @param {Receipt["events"]} events @param {World} world */
+export const eventTable = (events, world) => events && table(events.map(({ kind, values = [] }) => (
+  { Event: kind, Values: html("div", { class: "pairs" }, ...shownValues(kind, values, world)) })));
+
+/** Shows events within a cell of a table. @param {Receipt["events"]} events @param {World} world */
+export const eventLines = (events, world) => events && html("div", {}, ...events.map(({ kind, values = [] }) => (
+  html("div", { class: "pairs" }, html("b", {}, kind), ...shownValues(kind, values, world)))));

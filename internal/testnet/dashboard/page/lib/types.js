@@ -65,6 +65,7 @@
  * @typedef {{hash: string, [field: string]: string | number}} Transaction
  * @typedef {Header & {body_bytes: number, transfers: Transaction[], signers?: string[], events?: Receipt["events"]}} Block
  * @typedef {{failure?: string, reason?: string, events?: {kind: string, values?: string[]}[]}} Receipt
+ * @typedef {{height: number, time: string, tx?: string, action?: string, from?: string, receipt: Receipt}} HistoryItem
  * @typedef {{hash: string, stage: string, block?: {height: number, hash: string}, reason?: string, receipt?: Receipt,
  *   final?: boolean, retrying?: boolean, searched_from?: number}} TxStatus
  * @typedef {{name: string, key: string, address: string, weight: number | string, remark?: string, last_seen?: string, missed_turns?: number,
@@ -82,6 +83,7 @@
  * @property {TxStatus} tx
  * @property {{address: string, balance: number | string, next_nonce: number | string}} account
  * @property {{key: string, value: string, height: number}} query
+ * @property {{items: HistoryItem[], next?: string, since: number, height: number}} history
  * @property {Roster} validators
  * @property {Ledger} ledger
  */
