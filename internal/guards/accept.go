@@ -25,8 +25,13 @@ func WithAcceptor(ctx context.Context, a Acceptor) context.Context {
 // or a direct one beside an acceptor. Direct calls may overlap each other. The zero value is ready.
 type AcceptGate struct {
 	mu       sync.Mutex
-	acceptor Acceptor           // the latest
-	direct   []*context.Context // of the direct calls under way
+	acceptor Acceptor      // the latest
+	direct   []*directCall // under way
+}
+
+// directCall is a call of Accept without an acceptor.
+type directCall struct {
+	cancelled func() error // a cancelled call is about to return, and is no rival
 }
 
 // Enter begins a call of Accept. Unless it fails, the transport must call leave when that call ends.
@@ -44,10 +49,11 @@ func (g *AcceptGate) Enter(ctx context.Context) (leave func(), err error) {
 		}
 	}
 	if caller == nil {
-		g.direct = append(g.direct, &ctx)
-		return func() { g.leave(&ctx) }, nil
+		call := &directCall{ctx.Err}
+		g.direct = append(g.direct, call)
+		return func() { g.leave(call) }, nil
 	}
-	if slices.ContainsFunc(g.direct, func(other *context.Context) bool { return (*other).Err() == nil }) {
+	if slices.ContainsFunc(g.direct, func(call *directCall) bool { return call.cancelled() == nil }) {
 		part, _ := caller.Accepting()
 		return nil, directCallError(part)
 	}
@@ -55,10 +61,10 @@ func (g *AcceptGate) Enter(ctx context.Context) (leave func(), err error) {
 	return func() {}, nil
 }
 
-func (g *AcceptGate) leave(call *context.Context) {
+func (g *AcceptGate) leave(call *directCall) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.direct = slices.DeleteFunc(g.direct, func(other *context.Context) bool { return other == call })
+	g.direct = slices.DeleteFunc(g.direct, func(other *directCall) bool { return other == call })
 }
 
 func directCallError(part string) error {

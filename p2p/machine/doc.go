@@ -17,8 +17,8 @@
 // # Concurrency
 //
 // The machine is called by one task, and gets no input while its output is being written. Other tasks
-// reach it through [Runner.Do]. The runner takes all inbound streams of its network; on a shared libp2p
-// host, give it a libp2p.Bind of its own.
+// reach it through [Runner.Do]. The runner shares its network with meshes, the consensus host and
+// runners of other names. A second runner of one name fails with mesh.ErrTaken.
 //
 // # Errors
 //

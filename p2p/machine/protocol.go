@@ -9,7 +9,7 @@ import (
 	"github.com/synodkit/synod/p2p/table"
 )
 
-// ProtocolID returns what libp2p.Config.Protocols must list for a runner with the given Config.Name.
+// ProtocolID returns the protocol that a runner with the given Config.Name takes on its network.
 func ProtocolID(name string) string { return protocol(name).ID() }
 
 // partBytesMax bounds a frame. A session limits the time for one, which a whole message could exceed on a
