@@ -50,6 +50,11 @@ func tryJSON(v any) (_ []byte, err error) {
 // displayPart gets a pointer to each part of a value. errors.ErrUnsupported leaves the part to the library.
 func displayPart(e *jsontext.Encoder, pointer any) error {
 	v := reflect.ValueOf(pointer).Elem()
+	if v.Kind() == reflect.Map {
+		if text, err := tryJSON(pointer); err == nil { // JSON knows which methods of its keys to call
+			return e.WriteValue(text)
+		}
+	}
 	if !mayFailItself(v) || HasJSON(pointer) {
 		return errors.ErrUnsupported
 	}
@@ -78,6 +83,9 @@ func mayFailItself(v reflect.Value) bool {
 
 // isName reports whether a type can be the name of an object's member.
 func isName(t reflect.Type) bool {
+	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) { // its JSON need not be a string
+		return false
+	}
 	zero := reflect.Zero(t)
 	return t.Kind() == reflect.String || zero.CanInt() || zero.CanUint() || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
