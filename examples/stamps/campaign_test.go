@@ -32,7 +32,7 @@ func TestCampaign(t *testing.T) {
 				New:     func(ctx context.Context, size int) campaign.System { return newSystem(ctx, p, size) },
 				Timeout: time.Second, Sizes: []int{4}, Tolerates: func(int) int { return 1 }, Episodes: 2,
 			}
-			simtest.Check(t, c.Run, simtest.Runs(1), simtest.Replays(10))
+			simtest.Check(t, c.Run, simtest.Runs(2), simtest.Replays(10))
 		})
 	}
 }
