@@ -78,7 +78,7 @@ type HistoryEvent struct {
 // the node has been silent for three heartbeats.
 func (c *Client) HistoryEvents(ctx context.Context, f HistoryFilter, after string) iter.Seq2[HistoryEvent, error] {
 	return func(yield func(HistoryEvent, error) bool) {
-		res, err := c.sendWithHeader(ctx, http.MethodGet, f.Path("after", after), nil, http.Header{"Accept": {eventsType}})
+		res, err := c.withoutTimeout().sendWithHeader(ctx, http.MethodGet, f.Path("after", after), nil, http.Header{"Accept": {eventsType}})
 		if err != nil {
 			yield(HistoryEvent{}, err)
 			return
@@ -102,6 +102,13 @@ func (c *Client) HistoryEvents(ctx context.Context, f HistoryFilter, after strin
 			}
 		}
 	}
+}
+
+// withoutTimeout returns a client with the same connections, for a stream. A payer limits the time of each whole answer.
+func (c *Client) withoutTimeout() *Client {
+	unlimited := *c.http
+	unlimited.Timeout = 0
+	return &Client{base: c.base, shown: c.shown, http: &unlimited}
 }
 
 // readHistoryEvent reads up to an empty line. An event that a lost connection has cut off does not count.

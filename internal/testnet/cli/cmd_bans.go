@@ -26,7 +26,7 @@ func (l banList) String() string {
 func (p *program) newBans() *cobra.Command {
 	var base, target string
 	var asJSON bool
-	cmd := &cobra.Command{Use: "bans", Short: "List the peers and IP prefixes that a running node has banned, or lift a ban", Args: noArguments}
+	cmd := &cobra.Command{Use: "bans", Short: "List a running node's banned peers and IP prefixes, or lift a ban", Args: noArguments}
 	nodeFlag(cmd, &base)
 	jsonFlag(cmd, &asJSON)
 	cmd.Flags().StringVar(&target, "lift", "", "first lift the ban of this peer ID or prefix")

@@ -27,7 +27,7 @@ type historyOptions struct {
 
 func newHistory(p *program) *cobra.Command {
 	var o historyOptions
-	cmd := &cobra.Command{Use: "history [ACCOUNT]", Short: "List or follow final transactions and events, by account, kind or value"}
+	cmd := &cobra.Command{Use: "history [ACCOUNT]", Short: "List or follow transactions and events, by account, kind or value"}
 	nodeFlag(cmd, &o.node)
 	jsonFlag(cmd, &o.json)
 	namesFlag(cmd, p.app, &o.home)
