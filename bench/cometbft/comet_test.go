@@ -14,6 +14,7 @@ import (
 	"github.com/cometbft/cometbft/config"
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/libs/log"
+	comet "github.com/cometbft/cometbft/mempool"
 	"github.com/cometbft/cometbft/node"
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/privval"
@@ -33,10 +34,10 @@ func tuned(b *testing.B, dir string) *config.Config {
 	c.SetRoot(dir)
 	config.EnsureRoot(dir)
 	c.DBBackend = "pebbledb"
-	c.RPC.ListenAddress, c.GRPC.ListenAddress = "", ""
+	c.RPC.ListenAddress = ""
 	c.TxIndex.Indexer = "null"
 	c.BlockSync.Version = "v0"
-	c.Consensus.TimeoutCommit = 0
+	c.Consensus.TimeoutCommit, c.Consensus.SkipTimeoutCommit = 0, true
 	c.Consensus.CreateEmptyBlocks = false
 	c.Consensus.PeerGossipSleepDuration = 2 * time.Millisecond
 	c.Mempool.Size, c.Mempool.CacheSize = 20_000, 100_000
@@ -83,10 +84,8 @@ func startTheirs(b *testing.B) network {
 	for i, c := range configs {
 		c.P2P.PersistentPeers = strings.Join(peers, ",")
 		key := &p2p.NodeKey{PrivKey: ed25519.GenPrivKey()}
-		n, err := node.NewNode(context.Background(), c, keys[i], key, proxy.NewLocalClientCreator(kvstore.NewInMemoryApplication()),
-			func() (node.ChecksummedGenesisDoc, error) {
-				return node.ChecksummedGenesisDoc{GenesisDoc: genesis, Sha256Checksum: make([]byte, 32)}, nil
-			},
+		n, err := node.NewNode(c, keys[i], key, proxy.NewLocalClientCreator(kvstore.NewInMemoryApplication()),
+			func() (*types.GenesisDoc, error) { return genesis, nil },
 			left, node.DefaultMetricsProvider(c.Instrumentation), log.NewNopLogger())
 		if err != nil {
 			b.Fatal(err)
@@ -139,8 +138,7 @@ func (t *theirs) listen(b *testing.B, n *node.Node) {
 }
 
 func (t *theirs) submit(_ context.Context, to int, raw []byte) error {
-	_, err := t.nodes[to].Mempool().CheckTx(raw, "")
-	return err
+	return t.nodes[to].Mempool().CheckTx(raw, nil, comet.TxInfo{})
 }
 
 func (t *theirs) stop() {

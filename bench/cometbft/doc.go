@@ -1,4 +1,4 @@
-// Package cometbft races a Tendermint node against CometBFT v1.0.1 and its kvstore: four validators in one process, TCP on loopback, every disk
+// Package cometbft races a Tendermint node against CometBFT v0.40.1 and its kvstore: four validators in one process, TCP on loopback, every disk
 // write synced as each of them does it, signed votes, encrypted connections, transactions of 128 bytes without signatures. It is a module of its own, since
 // CometBFT needs other versions of what we need:
 //

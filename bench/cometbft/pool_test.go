@@ -33,7 +33,7 @@ var pools = map[string]func(b *testing.B, f func(add func([]byte) error)){
 	"comet": func(b *testing.B, f func(add func([]byte) error)) {
 		cfg := config.DefaultMempoolConfig()
 		cfg.Size, cfg.CacheSize, cfg.MaxTxsBytes = 1<<17, 1<<18, 1<<30
-		app, err := proxy.NewLocalClientCreator(abci.NewBaseApplication()).NewABCIMempoolClient()
+		app, err := proxy.NewLocalClientCreator(abci.NewBaseApplication()).NewABCIClient()
 		if err == nil {
 			err = app.Start()
 		}
@@ -42,13 +42,7 @@ var pools = map[string]func(b *testing.B, f func(add func([]byte) error)){
 		}
 		defer func() { _ = app.Stop() }()
 		p := comet.NewCListMempool(cfg, app, 0)
-		f(func(raw []byte) error {
-			r, err := p.CheckTx(raw, "")
-			if err == nil {
-				err = r.Error()
-			}
-			return err
-		})
+		f(func(raw []byte) error { return p.CheckTx(raw, nil, comet.TxInfo{}) })
 	},
 	"synod": func(b *testing.B, f func(add func([]byte) error)) {
 		tip := chain.Genesis{Network: "bench"}.Tip()
