@@ -75,3 +75,12 @@ func TestCommitNeedsASignedHeaderAndAQuorum(t *testing.T) {
 	require.NoError(t, errorOf(c.showCommit(1, signed)))
 	require.ErrorContains(t, errorOf(c.showCommit(1, [][]byte{nil})), "signed by power 0 of 1")
 }
+
+func TestListOfRoutesEscapesTheHost(t *testing.T) {
+	request := httptest.NewRequest("GET", "/", nil)
+	request.Host = `"><b>`
+	answer := httptest.NewRecorder()
+	newTestChain(t).Handler(nil).ServeHTTP(answer, request)
+	require.NotContains(t, answer.Body.String(), "<b>")
+	require.Contains(t, answer.Body.String(), `href="//&#34;&gt;&lt;b&gt;/health`)
+}
