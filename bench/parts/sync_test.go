@@ -67,8 +67,5 @@ func startRelay(s *registry.Scope, c *chainsel.Chain[nonces], dial []string) *li
 }
 
 func awaitHeight(ctx context.Context, c *chainsel.Chain[nonces], height int) {
-	check(stm.Do(ctx, func(tx *stm.Tx) error {
-		tx.Check(int(c.Tip(tx).BlockNo) >= height)
-		return nil
-	}))
+	check(stm.Await(ctx, func(tx *stm.Tx) bool { return int(c.Tip(tx).BlockNo) >= height }))
 }

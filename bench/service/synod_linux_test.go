@@ -59,7 +59,7 @@ func runSynod(c childConfig) {
 		for _, other := range others {
 			check(writerOf(other)(keyName(0), nil))
 		}
-		obey(func() bool { return must(stm.Query(ctx, r.Status)).Leader == r.Node().ID() }, writerOf(r.Client))
+		obey(func() bool { return stm.Peek(ctx, r.Status).Leader == r.Node().ID() }, writerOf(r.Client))
 		return nil
 	}))
 }

@@ -91,13 +91,12 @@ func (ev *evidence) dropAccusations(ctx context.Context) error {
 		if !errors.Is(errors.Join(err, ev.verifyDoubleHeader(s, d)), blocks.ErrStaleEvidence) {
 			continue
 		}
-		_ = stm.Do(ctx, func(tx *stm.Tx) error { // it fails only if the node is stopping
+		stm.Commit(ctx, func(tx *stm.Tx) {
 			all := maps.Clone(ev.accused.Get(tx))
 			if all[key].Height == d.Height {
 				delete(all, key)
 			}
 			ev.accused.Set(tx, all)
-			return nil
 		})
 		w := ev.blocks.Writer()
 		w.Batch.Delete(accusationKey(d))

@@ -41,11 +41,10 @@ func TestVoteFromLetsAStaleValidatorReturn(t *testing.T) {
 	c.base.VoteFrom = 1 << 30
 	n = restart(n, older)
 	require.Eventually(t, func() bool {
-		abstains, _ := stm.Query(t.Context(), func(tx *stm.Tx) bool {
+		return stm.Peek(t.Context(), func(tx *stm.Tx) bool {
 			_, ok := n.Health().Get(tx, health.NotVoting)
 			return ok
 		})
-		return abstains
 	}, patience, 20*time.Millisecond)
 	require.Equal(t, http.StatusServiceUnavailable, answerOf(n.Handler(), "/ready").Code)
 

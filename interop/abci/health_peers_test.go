@@ -25,7 +25,7 @@ func (n *testNode) awaitCondition(kind health.Kind, cause string) {
 		tx.Check(pattern.MatchString(c.Cause))
 		return nil
 	})
-	all, _ := stm.Query(n.t.Context(), n.Health().Conditions)
+	all := stm.Peek(n.t.Context(), n.Health().Conditions)
 	require.NoError(n.t, err, "want %s: %s, got %v", kind, cause, all)
 }
 

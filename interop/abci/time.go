@@ -37,10 +37,7 @@ func (a *adapter) checkTime(ctx context.Context, s blocks.State, b blocks.Block)
 	if now.Sub(made) <= ageMax || own {
 		return nil
 	}
-	status, err := stm.Query(ctx, a.replica.Load(ctx).Status)
-	if err != nil {
-		return err
-	}
+	status := stm.Peek(ctx, a.replica.Load(ctx).Status)
 	age := stale.Age(status, now, now.Sub(made))
 	if age <= ageMax {
 		return nil

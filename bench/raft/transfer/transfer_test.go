@@ -196,7 +196,7 @@ func load(ctx context.Context, s *registry.Scope, voters []*node) (*host.Log, er
 			return err
 		})
 	}
-	return leader, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(leader.Applied(tx) > 12_000); return nil })
+	return leader, stm.Await(ctx, func(tx *stm.Tx) bool { return leader.Applied(tx) > 12_000 })
 }
 
 func measure(ctx context.Context, b *testing.B, s *registry.Scope, leader *host.Log, joiner *node) error {
@@ -219,7 +219,7 @@ func measure(ctx context.Context, b *testing.B, s *registry.Scope, leader *host.
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
-	err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(joiner.log.Applied(tx) >= last); return nil })
+	err := stm.Await(ctx, func(tx *stm.Tx) bool { return joiner.log.Applied(tx) >= last })
 	b.ReportMetric(float64(time.Since(begin)), "ns/op")
 	b.ReportMetric(float64(joiner.received.Load())/float64(*stateBytes), "sent/state")
 	b.ReportMetric(float64(peakObjects.Load())/1e6, "extra-heap-MB")

@@ -37,12 +37,12 @@ type executingError struct {
 // await reports whether the block is committed soon.
 func (e *executingError) await(ctx context.Context) bool {
 	until := env.Now(ctx).Add(executionWait)
-	committed, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // false if the client has left
+	committed, err := stm.Query(ctx, func(tx *stm.Tx) bool {
 		committed := e.view.State(tx).Height >= e.height
 		tx.Check(committed || env.Reached(tx, until))
 		return committed
 	})
-	return committed
+	return err == nil && committed // the wait fails if the client has left
 }
 
 // height checks a requested height. The default and the limit are ahead blocks beyond the last.

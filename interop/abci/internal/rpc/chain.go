@@ -57,13 +57,13 @@ func (r *Server) listeners() []string {
 }
 
 func (r *Server) netInfo(c *jsonrpc.Context) (*results.ResultNetInfo, error) {
-	peers, err := stm.Query(c.Context(), r.Network.Connected)
+	peers := stm.Peek(c.Context(), r.Network.Connected)
 	listeners := r.listeners()
 	info := &results.ResultNetInfo{Listening: len(listeners) > 0, Listeners: listeners, NPeers: len(peers), Peers: make([]results.Peer, len(peers))}
 	for i, peer := range peers {
 		info.Peers[i].NodeInfo.DefaultNodeID = cometp2p.ID(peer)
 	}
-	return info, err
+	return info, nil
 }
 
 func (r *Server) stateBefore(c *jsonrpc.Context, requested *int64) (blocks.State, error) {
