@@ -1,5 +1,5 @@
-// Package attach runs node.Config.Attach, so that nothing in it can stop consensus. Every validator runs
-// the same code, so one bad query or block would otherwise stop them all.
+// Package attach runs the attachments of a node, so that nothing in one can stop consensus or another. Every
+// validator runs the same code, so one bad query or block would otherwise stop them all.
 //
 // Each call gets a scope, a network and a mesh.Run of its own. That network is a part of the node's. It has
 // the streams of the attached protocols, and can neither ban, disconnect nor retain a peer.
@@ -17,7 +17,7 @@
 //
 // # Limits
 //
-// There are at most 16 attached streams with a peer in each direction. The processors, the memory and the
-// disk are shared with the node. Go cannot end a task that ignores its context, so such a task prevents
-// the next call of Attach, and delays the node's end.
+// There are at most 16 attached streams with a peer in each direction, which the attachments of a [Group]
+// share. The processors, the memory and the disk are shared with the node. Go cannot end a task that
+// ignores its context, so such a task prevents the next call of Attach, and delays the node's end.
 package attach

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/table"
@@ -14,14 +13,9 @@ import (
 // of libp2p's 32.
 const streamsMax = 16
 
-// streams lists the attached streams from their beginning to their Reset.
-//
-// It has a mutex in place of Vars, because Stream.Reset gets no context. Nothing
-// else is called under that mutex, since a task that waits for a lock would block a simulation.
+// streams lists the streams of one call of an attachment, from their beginning to their Reset.
 type streams struct {
-	mu     sync.Mutex
-	links  map[link][]*stream // oldest first
-	count  uint64             // of all that have been listed
+	*allStreams
 	closed bool
 }
 
@@ -39,8 +33,6 @@ type stream struct {
 	protocol   string // of an inbound one
 	number     uint64
 }
-
-func newStreams() *streams { return &streams{links: map[link][]*stream{}} }
 
 // open takes a place before it calls dial, so that not even concurrent calls use the node's streams.
 func (l *streams) open(peer p2p.PeerID, dial func() (p2p.Stream, error)) (p2p.Stream, error) {
@@ -66,7 +58,7 @@ func (l *streams) open(peer p2p.PeerID, dial func() (p2p.Stream, error)) (p2p.St
 func (l *streams) reserve(s *stream) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if open := len(l.links[s.link]); open >= streamsMax {
+	if open := len(l.links[s.link]) + l.promised(s.link); open >= streamsMax {
 		return fmt.Errorf("node: %d attached streams are open with peer %s, limit is %d", open, s.link.peer, streamsMax)
 	}
 	l.add(s)
@@ -80,15 +72,14 @@ func (l *streams) add(s *stream) {
 	l.links[s.link] = append(l.links[s.link], s)
 }
 
-// admit lists an inbound stream. At the limit it resets the peer's oldest, if possible of the same protocol.
+// admit lists an inbound stream. At the limit it resets an older one of that peer.
 // The opener's limit is not enough: a stream that it has given up counts here for as long as its Serve hangs.
 func (l *streams) admit(in p2p.Incoming) p2p.Stream {
 	s := &stream{Stream: in.Stream, list: l, link: link{in.Peer, true}, protocol: in.Protocol}
 	var replaced *stream
 	l.mu.Lock()
 	if others := l.links[s.link]; len(others) >= streamsMax {
-		same := slices.IndexFunc(others, func(other *stream) bool { return other.protocol == s.protocol })
-		replaced = others[max(same, 0)]
+		replaced = victim(others, s)
 	}
 	l.add(s)
 	closed := l.closed
@@ -118,9 +109,10 @@ func (l *streams) close() {
 	var all []*stream
 	l.mu.Lock()
 	l.closed = true
+	l.claims = slices.DeleteFunc(l.claims, func(c claim) bool { return c.owner == l })
 	for _, listed := range l.links {
 		for _, s := range listed {
-			if s.Stream != nil {
+			if s.list == l && s.Stream != nil {
 				all = append(all, s)
 			}
 		}
