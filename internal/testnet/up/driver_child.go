@@ -157,6 +157,10 @@ func (c child) Blocks(ctx context.Context, from uint64, limit int) ([]api.Block,
 	return c.Chain(ctx, from, limit)
 }
 
+func (c child) Query(ctx context.Context, key string) (api.Value, error) {
+	return c.Client.Query(ctx, key, "")
+}
+
 func (c child) Ledger(ctx context.Context) (app.Ledger, error) {
 	return api.Get[app.Ledger](ctx, c.Client, "/ledger")
 }
