@@ -33,7 +33,7 @@
 // A running node does the same once its peers have pruned the blocks that it needs; see [CatchUpConfig].
 // [Node.Health] says why a node is not ready. Config.HaltAt, [Rollback] and [Export] serve upgrades.
 //
-// Config.Attach runs a program's own tasks and protocols in the node. Their failures never end it.
+// Config.Attachments run a program's own tasks and protocols in the node. Their failures never end it.
 //
 // A program hands its own clients' transactions to [Node.Pool], whose Submit returns once they are durable.
 // [Node.TxStatus] finds them in any retained block.

@@ -24,7 +24,7 @@ const (
 	DeepFork                                 // the peer is on a fork deeper than K: Err is a *chainsync.DeepForkError
 	OwnBlockRefused                          // the ledger's Apply refuses what its Check and Body have made; Peer is this node
 	Pruned                                   // the peer no longer stores the blocks that we need: Err wraps ErrPruned
-	EngineWarning                            // the consensus engine or Config.Attach needs the operator's attention; Peer is empty
+	EngineWarning                            // the consensus engine or an attachment needs the operator's attention; Peer is empty
 	ForkAbandoned                            // the stake on the peer's fork could not be computed; the node tries again
 )
 

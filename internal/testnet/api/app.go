@@ -2,13 +2,13 @@ package api
 
 import "net/http"
 
-// appRequestsMax bounds the requests below /app/. They have a limit of their own, or slow handlers
-// would use up the places of /status.
+// appRequestsMax bounds the requests to one attachment. Each has a limit of its own, or slow handlers
+// would use up the places of /status, or those of another attachment.
 const appRequestsMax = 64
 
-// serveApp gives all methods below /app/ to a program's own handler, which sees the paths without /app.
+// serveApp gives all methods below a prefix to a program's own handler, which sees the paths without it.
 // The description of the interface leaves them out, since only the program knows them.
-func serveApp(mux *http.ServeMux, h http.Handler) {
-	limited := newLimit(appRequestsMax).guard(http.StripPrefix("/app", h).ServeHTTP)
-	mux.Handle("/app/", http.MaxBytesHandler(limited, SignedBytesMax))
+func serveApp(mux *http.ServeMux, prefix string, h http.Handler) {
+	limited := newLimit(appRequestsMax).guard(http.StripPrefix(prefix, h).ServeHTTP)
+	mux.Handle(prefix+"/", http.MaxBytesHandler(limited, SignedBytesMax))
 }

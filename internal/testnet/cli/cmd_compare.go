@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/internal/testnet/compare"
+	"github.com/synodkit/synod/internal/testnet/home"
 )
 
 // compareJobs bounds the default of --jobs, because a large simulation needs much memory.
@@ -42,8 +43,9 @@ func (p *program) newCompare() *cobra.Command {
 	f.StringVar(&dir, "out", "synod-compare", "directory for compare.txt, compare.json and compare.html, which are replaced")
 	jsonFlag(cmd, &asJSON)
 	options := p.fieldFlags(cmd, p.app.Options)
+	attachments := p.fieldFlags(cmd, p.app.AttachmentOptions())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		o.Ledger = options()
+		o.Ledger, o.Attachments = options(), home.AttachmentOptions(attachments())
 		if ownFlagGiven(f, "budget") {
 			o.Budget = budget
 		}

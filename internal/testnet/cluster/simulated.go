@@ -92,7 +92,9 @@ func (s *Simulation) Driver(a *app.App, h home.Home, common app.Config) Driver {
 	return func(ctx context.Context, l Launch) (Exit, error) {
 		m, cfg, shielded := s.machines[l.Index], common, env.WithoutCancel(ctx)
 		cfg.Name, cfg.Genesis, cfg.Key, cfg.Faults = m.Name(), h.Genesis, h.Nodes[l.Index].Leader, fault.New(l.Faults)
+		cfg.HostKey = h.Nodes[l.Index].Host
 		err := m.Start(shielded, func(ctx context.Context) error {
+			cfg.Logger = simulatedLogger(ctx, cfg.Name, h.Genesis.Start)
 			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error { return m.boot(ctx, s, a, cfg, l) })
 		})
 		if err == nil {

@@ -24,6 +24,8 @@ type Options struct {
 	Seeds     int       `json:"seeds"`
 	Costs     Costs     `json:"cpu"`
 
+	Attachments home.AttachmentOptions `json:"-"` // they may be secret
+
 	Samples       int `json:"samples"`       // transactions that are timed one by one
 	Blocks        int `json:"blocks"`        // in the backlog
 	BlockTxs      int `json:"block_txs"`     // that fit into a block
@@ -72,6 +74,9 @@ func (o Options) Check(a *app.App) error {
 	}
 	if o.Budget != nil && *o.Budget < 0 {
 		return fmt.Errorf("--budget %v: want 0 or more", *o.Budget)
+	}
+	if _, err := a.CheckAttachmentOptions(o.Attachments); err != nil {
+		return err
 	}
 	_, err := a.CheckArgs(a.Options, o.Ledger)
 	for _, n := range o.Nodes {

@@ -164,6 +164,7 @@ func (w *world) boot(ctx context.Context, s *registry.Scope, m *machine) error {
 	cfg := app.Config{
 		Name: m.Name(), Genesis: w.home.Genesis, Key: w.home.Nodes[m.number].Leader, Store: computingStore{disk, m},
 		BodyBytes: w.proposalBytes(m), Mempool: w.mempool, GuardFile: home.GenerationFile,
+		HostKey: w.home.Nodes[m.number].Host, Attachments: w.options.Attachments,
 	}
 	bind := func(t app.Transport) (node.Network, error) {
 		network, err := w.net.Join(ctx, m.Address(), simnet.NodeConfig{Refuse: t.Refuse, BytesPerSecond: w.profile.megabits * 1e6 / 8, AcceptMax: 1024})

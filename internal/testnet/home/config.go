@@ -31,6 +31,8 @@ type NodeConfig struct {
 	// Signer is the Unix socket of a signer that holds the leader key, from the node's folder. LeaderKey is
 	// then not read.
 	Signer string `json:"signer,omitempty"`
+	// Attachments are the options of the program's attachments.
+	Attachments AttachmentOptions `json:"attachments,omitempty"`
 	Tuning
 	Reach
 }

@@ -72,7 +72,7 @@ func (c driverConfig) replica(l cluster.Launch) (replica.Config, error) {
 	if c.Home.Dir != "" {
 		switch file, err := home.ReadConfig(c.Home.NodeDir(l.Index)); {
 		case err == nil:
-			cfg.Tuning = file.Tuning
+			cfg.Tuning, cfg.Attachments = file.Tuning, file.Attachments
 			listen, web = file.Ports()
 		case !errors.Is(err, fs.ErrNotExist): // a node in this process needs none
 			return cfg, err
