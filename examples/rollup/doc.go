@@ -1,4 +1,4 @@
-// Command rollup is a network of sequencers that order payments. It shows what node.Config.Attach adds to
+// Command rollup is a network of sequencers that order payments. It shows what two attachments add to
 // the standard node: an indexer, two protocols and an HTTP route, which run under every command.
 //
 //	go run ./examples/rollup up --data-dir net

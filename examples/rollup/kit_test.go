@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"testing"
 	"time"
 
@@ -33,6 +32,11 @@ import (
 )
 
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+
+type (
+	config    = node.Config[kvledger.State, kvledger.Tx]
+	chainNode = node.Node[kvledger.State, kvledger.Tx]
+)
 
 var (
 	alice = sign.KeyFromSeed([32]byte{100})
@@ -123,10 +127,7 @@ func (w *world) start(ctx context.Context, s *registry.Scope, m *machine) *chain
 	w.NoError(err)
 	engine, err := hosted.New(tendermint.Protocol(), hosted.Config{Genesis: w.genesis, Key: m.key, Store: m.store})
 	w.NoError(err)
-	cfg, err := program().Open(ctx, spec.Node{
-		Name: m.name, Genesis: w.genesis, Store: m.store, Scope: s, Key: m.key,
-		Mount: func(*registry.Scope, http.Handler) error { return nil },
-	})
+	cfg, err := program().Open(ctx, spec.Node{Name: m.name, Genesis: w.genesis, Store: m.store, Scope: s, Key: m.key})
 	w.NoError(err)
 	cfg.Genesis, cfg.K, cfg.SnapshotEvery, cfg.Engine = w.genesis, 10, 10, engine
 	cfg.Store, cfg.Network, cfg.Peers, cfg.Dial = m.store, network, peers.NewLedger(peers.Config{}), m.dial

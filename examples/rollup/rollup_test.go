@@ -45,7 +45,7 @@ func TestQuorumCertifiesBesideASequencerWithoutTheAttachment(t *testing.T) {
 		w.run(w.sequencer(1))
 		w.run(w.sequencer(2))
 		plain := w.sequencer(3)
-		plain.edit = func(c *config) { c.Attach = nil }
+		plain.edit = func(c *config) { c.Attachments = nil }
 		other := w.run(plain)
 		block := w.pay(other, 5).Block
 		w.await("all sequencers are known", func(tx *stm.Tx) bool { return len(n.ValidatorPeers(tx)) == 4 })

@@ -41,6 +41,8 @@ func TestLedgerAttachmentData(t *testing.T) {
 		return stored{route, s}
 	})
 	n := w.nodes[0]
+	// Up to v0.9.0 the example used Config.Attach. Its named attachment has the same keys, and routes below its name.
+	want.Route = strings.Replace(want.Route, "/app/statement/", "/app/explorer/statement/", 1)
 	w.start(current(rollup), n)
 	await(t, "the attachment serves", func() bool {
 		_, err := n.request("GET", want.Route)

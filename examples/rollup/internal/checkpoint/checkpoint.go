@@ -9,7 +9,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/p2p"
@@ -18,9 +17,6 @@ import (
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
-
-// Node is a node of a kvledger chain.
-type Node = node.Node[kvledger.State, kvledger.Tx]
 
 // Answer has a certificate, or says why there is none. A caller never sees the text of a reply's error.
 type Answer struct {
@@ -39,18 +35,17 @@ var cosignKind = request.Kind[chain.BlockNo, sign.Signature]{
 }
 
 type certifier struct {
-	node    *Node
-	on      spec.Node
+	on      spec.Attached[kvledger.State, kvledger.Tx]
 	cosigns *request.Endpoint[chain.BlockNo, sign.Signature]
 }
 
 // Start returns the sessions of both protocols, which work until s ends.
-func Start(ctx context.Context, s *registry.Scope, on spec.Node, n *Node, network p2p.Network) (_ []mesh.Session, err error) {
-	c := &certifier{node: n, on: on}
-	if c.cosigns, err = request.NewEndpoint(ctx, s, network, cosignKind, c.cosign); err != nil {
+func Start(ctx context.Context, s *registry.Scope, on spec.Attached[kvledger.State, kvledger.Tx]) (_ []mesh.Session, err error) {
+	c := &certifier{on: on}
+	if c.cosigns, err = request.NewEndpoint(ctx, s, on.Network, cosignKind, c.cosign); err != nil {
 		return nil, err
 	}
-	certificates, err := request.NewEndpoint(ctx, s, network, Kind, c.certify)
+	certificates, err := request.NewEndpoint(ctx, s, on.Network, Kind, c.certify)
 	if err != nil {
 		return nil, err
 	}
@@ -61,14 +56,14 @@ func Start(ctx context.Context, s *registry.Scope, on spec.Node, n *Node, networ
 // be a moment ahead of this node.
 func (c *certifier) finalBlock(ctx context.Context, number chain.BlockNo) (chain.Tip, error) {
 	final, err := stm.Query(ctx, func(tx *stm.Tx) chain.BlockNo {
-		final := c.node.Finalized(tx).BlockNo
+		final := c.on.Node.Finalized(tx).BlockNo
 		tx.Check(number != final+1)
 		return final
 	})
 	if err != nil || number > final {
 		return chain.Tip{}, fmt.Errorf("block %d is not final here", number)
 	}
-	header, err := c.node.Chain().At(ctx, number)
+	header, err := c.on.Node.Chain().At(ctx, number)
 	if err != nil {
 		return chain.Tip{}, fmt.Errorf("this node does not have block %d", number)
 	}
@@ -90,7 +85,7 @@ func (c *certifier) certify(ctx context.Context, _ p2p.PeerID, number chain.Bloc
 	if err != nil {
 		return Answer{Refusal: err.Error()}, nil
 	}
-	sequencers, err := stm.Query(ctx, c.node.ValidatorPeers)
+	sequencers, err := stm.Query(ctx, c.on.Node.ValidatorPeers)
 	if err != nil {
 		return Answer{}, err
 	}

@@ -1,5 +1,6 @@
 // Package explorer indexes the payments of each account, and serves statements by a protocol of its own
-// and at GET /app/statement/ADDRESS. It suits any kvledger chain whose tokens are those of package bank.
+// and at GET /app/explorer/statement/ADDRESS. It suits any kvledger chain whose tokens are those of
+// package bank.
 //
 // # Concurrency
 //

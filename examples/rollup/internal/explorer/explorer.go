@@ -20,9 +20,6 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// Node is a node of a kvledger chain.
-type Node = node.Node[kvledger.State, kvledger.Tx]
-
 // Statement is an account after a final block.
 type Statement struct {
 	Block    chain.BlockNo
@@ -37,23 +34,22 @@ var Kind = request.Kind[sign.PublicKey, Statement]{
 }
 
 type explorer struct {
-	node    *Node
+	node    *node.Node[kvledger.State, kvledger.Tx]
 	store   store.Store
 	indexed stm.Var[progress]
 }
 
 // Start runs the indexer and the route in s, and returns the sessions of the protocol.
-func Start(ctx context.Context, s *registry.Scope, on spec.Node, n *Node, network p2p.Network) ([]mesh.Session, error) {
-	x := &explorer{node: n, store: on.Store}
+func Start(ctx context.Context, s *registry.Scope, on spec.Attached[kvledger.State, kvledger.Tx]) ([]mesh.Session, error) {
+	x := &explorer{node: on.Node, store: on.Store}
 	s.Go("index", x.index)
+	on.Routes.HandleFunc("GET /statement/{address}", x.serveStatement)
 
-	endpoint, err := request.NewEndpoint(ctx, s, network, Kind, x.statement)
+	endpoint, err := request.NewEndpoint(ctx, s, on.Network, Kind, x.statement)
 	if err != nil {
 		return nil, err
 	}
-	routes := http.NewServeMux()
-	routes.HandleFunc("GET /statement/{address}", x.serveStatement)
-	return []mesh.Session{endpoint.Session()}, on.Mount(s, routes)
+	return []mesh.Session{endpoint.Session()}, nil
 }
 
 // statement reads the index and the chain in one transaction, so that the balance and the payments belong

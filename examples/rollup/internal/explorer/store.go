@@ -12,11 +12,10 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// The node never uses the keys below "app/".
 const (
-	progressKey   = "app/explorer/a" // it sorts first, so clear deletes it first
-	paymentPrefix = "app/explorer/p"
-	endKey        = "app/explorer/q"
+	progressKey   = "a" // it sorts first, so clear deletes it first
+	paymentPrefix = "p"
+	endKey        = "q"
 
 	listedMax  = 10
 	deletesMax = 10_000 // in one batch
