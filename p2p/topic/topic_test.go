@@ -15,10 +15,13 @@ import (
 	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/topic"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 // world is a simulated network. It records all violations, and bans nobody.
 type world struct {
