@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -113,7 +114,13 @@ func TestOraclesObject(t *testing.T) {
 	}
 	failing := altered(func(spec.Node, *config) {})
 	failing.Releases[0].Receipt = func(chain.Block, chain.Hash) (spec.Receipt, error) { return spec.Receipt{Failure: "panicked"}, nil }
+	fickle := altered(func(spec.Node, *config) {})
+	var descriptions atomic.Int64
+	fickle.Releases[0].Wallet.Describe = func([]byte) (spec.Description, error) {
+		return spec.Description{Action: fmt.Sprint(descriptions.Add(1))}, nil
+	}
 	for want, c := range map[string]ledger{
+		"the history shows the blocks":  fickle,
 		"transactions succeed":          failing,
 		"inclusion":                     censoring,
 		"final transactions stay known": forgetful,
