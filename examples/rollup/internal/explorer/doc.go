@@ -2,6 +2,11 @@
 // and at GET /app/explorer/statement/ADDRESS. It suits any kvledger chain whose tokens are those of
 // package bank.
 //
+// # Compared with the node's history
+//
+// A node with --history lists transactions by itself. A statement also has the balance after the same
+// block, and keeps its payments when the node prunes their blocks.
+//
 // # Concurrency
 //
 // One task writes the index. Any number of statements read it at the same time.
