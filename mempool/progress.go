@@ -15,6 +15,7 @@ import (
 
 // These keys lie outside the journal's prefix, because its readers take each key there for an entry.
 const (
+	progressPrefix     = "mempool-progress/"
 	progressPointsKey  = "mempool-progress/points"
 	progressMarkPrefix = "mempool-progress/ran/"
 )

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"reflect"
 	"strings"
 	"sync/atomic"
 
+	"github.com/synodkit/synod/internal/keyclaim"
 	"github.com/synodkit/synod/service/internal/striped"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/stm/persist"
@@ -98,6 +98,12 @@ func OpenDiskMap(ctx context.Context, st store.Store, name string) (*DiskMap, er
 	if err := checkName("the name of a DiskMap", name); err != nil {
 		return nil, err
 	}
+	// Opening finishes an interrupted write and deletes what readers need, so it would harm a replica that uses the map.
+	keys, err := keyclaim.Take(ctx, st, "a DiskMap", diskMapKeys(st, name).prefix)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w, or open a map of another name", ErrConfig, err)
+	}
+	defer keys.Release()
 	first := new(diskVersion)
 	m := &DiskMap{
 		store: diskMapKeys(st, name), state: stm.NewVar(newDiskState(first)).Label("service.DiskMap"),
@@ -113,14 +119,6 @@ func OpenDiskMap(ctx context.Context, st store.Store, name string) (*DiskMap, er
 func diskMapKeys(st store.Store, name string) keyspace { return keyspace{st, "diskmap/" + name + "/"} }
 
 func (m *DiskMap) diskKeys() keyspace { return m.store }
-
-// sameDiskMap reports whether two machines embed DiskMaps of one name in one store.
-func sameDiskMap(a, b Snapshotter) bool {
-	type embedder interface{ diskKeys() keyspace }
-	x, xHas := a.(embedder)
-	y, yHas := b.(embedder)
-	return xHas && yHas && reflect.ValueOf(x.diskKeys()).Comparable() && x.diskKeys() == y.diskKeys()
-}
 
 // current waits while a snapshot is being restored.
 func (m *DiskMap) current(tx *stm.Tx) diskState {

@@ -140,7 +140,7 @@ func (g *group) newBlockOrderer() *blockOrderer {
 // registration returns what the node may know of this group.
 func (g *group) registration() *registration {
 	return &registration{
-		group: g.config.Group, name: g.name, digest: g.digest, machine: g.applier.state.machine, life: g.life,
+		group: g.config.Group, name: g.name, digest: g.digest, life: g.life,
 		identity: g.identity.current, contacts: g.links.contacts,
 		knows: g.server.knows, acceptVoucher: g.vouchers.accept, serve: g.server.serve,
 	}

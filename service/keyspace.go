@@ -8,49 +8,20 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// keyspace is the part of a store under a prefix that ends in "/".
+// keyspace is the part of a store under a prefix. Unlike the result of store.Under, it shows both.
 type keyspace struct {
 	store  store.Store
 	prefix string
 }
 
-func (k keyspace) key(key []byte) []byte {
-	return append(append(make([]byte, 0, len(k.prefix)+len(key)), k.prefix...), key...)
-}
+func (k keyspace) part() store.Store { return store.Under(k.store, k.prefix) }
 
-func (k keyspace) Get(key []byte) ([]byte, error) { return k.store.Get(k.key(key)) }
+func (k keyspace) Get(key []byte) ([]byte, error) { return k.part().Get(key) }
 
-func (k keyspace) Scan(from, to []byte) iter.Seq2[store.Entry, error] {
-	end := k.key(to)
-	if len(to) == 0 {
-		end[len(end)-1]++
-	}
-	entries := k.store.Scan(k.key(from), end)
-	return func(yield func(store.Entry, error) bool) {
-		for e, err := range entries {
-			if err == nil {
-				e.Key = e.Key[len(k.prefix):]
-			}
-			if !yield(e, err) {
-				return
-			}
-		}
-	}
-}
+func (k keyspace) Scan(from, to []byte) iter.Seq2[store.Entry, error] { return k.part().Scan(from, to) }
 
 func (k keyspace) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
-	if err := b.Freeze(); err != nil {
-		return nil, err
-	}
-	prefixed := new(store.Batch)
-	for op := range b.Ops() {
-		if op.Delete {
-			prefixed.Delete(k.key(op.Key))
-		} else {
-			prefixed.PutShared(k.key(op.Key), op.Value)
-		}
-	}
-	return k.store.Apply(ctx, prefixed, d)
+	return k.part().Apply(ctx, b, d)
 }
 
 // DiskSpace implements disk if the store does.

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/keyclaim"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -40,6 +41,7 @@ type DB struct {
 	store store.Store
 	cfg   Config
 	cache cache
+	keys  *keyclaim.Watch
 
 	writing  *stm.Var[bool] // the writers' lock, which a simulation can schedule
 	clean    bool           // no write was interrupted; guarded by writing
@@ -53,6 +55,7 @@ type DB struct {
 
 // Open opens the state in st, which may hold other data under other prefixes. It reads one record
 // per version, whatever the size of the state, and removes what an interrupted write has left.
+// It fails if an open chain keeps its states under the same prefix.
 func Open(ctx context.Context, st store.Store, cfg Config) (*DB, error) {
 	cfg.Prefix, cfg.CacheBytes = cmp.Or(cfg.Prefix, "state/"), cmp.Or(cfg.CacheBytes, 128<<20)
 	switch {
@@ -68,6 +71,10 @@ func Open(ctx context.Context, st store.Store, cfg Config) (*DB, error) {
 	db := &DB{
 		store: st, cfg: cfg, cache: cache{bytesMax: cfg.CacheBytes},
 		writing: stm.NewVar(false).Label("state.writing"), pins: map[chain.Hash]int{},
+	}
+	var err error
+	if db.keys, err = keyclaim.NewWatch(ctx, st, "a state tree", db.versionPrefix()); err != nil {
+		return nil, fmt.Errorf("state: %w, or with Config.Prefix", err)
 	}
 	if err := db.repair(ctx); err != nil {
 		return nil, err

@@ -26,7 +26,10 @@
 // # Concurrency
 //
 // Trees and a DB are safe for concurrent use. Writes take turns and do not block reads. The package
-// starts no task. Open one DB per store and prefix.
+// starts no task.
+//
+// Use one DB per store and prefix. [Open] fails while a chain keeps its states in another DB on the same keys.
+// Without a chain, a second Open counts as a restart: once either DB has written, the other one's writes fail.
 //
 // # Errors
 //

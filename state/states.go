@@ -42,3 +42,12 @@ func (x States[S]) Load(_ context.Context, at chain.Tip) (s S, err error) {
 func (x States[S]) Release(ctx context.Context, before chain.BlockNo) error {
 	return x.DB.Prune(ctx, before)
 }
+
+// VersionKeys returns the DB's store, and the prefix of the keys that name its versions. While a chain with
+// these States is open, it keeps a second DB from opening on those keys.
+func (x States[S]) VersionKeys() (st store.Store, prefix string) {
+	if x.DB == nil {
+		return nil, ""
+	}
+	return x.DB.store, x.DB.versionPrefix()
+}

@@ -34,6 +34,10 @@ func (db *DB) versionKey(seq uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte(db.cfg.Prefix+"v"), seq)
 }
 
+// versionPrefix begins the keys of all versions, whose numbers stay below 2^56. It stands for the whole DB in
+// a claim, since Config.Prefix itself may begin the prefix of another DB without harm.
+func (db *DB) versionPrefix() string { return db.cfg.Prefix + "v\x00" }
+
 func (v version) encode(s status) []byte {
 	var b []byte
 	for _, n := range []uint64{storedFormat, v.seq, uint64(s), uint64(v.at.BlockNo), uint64(v.at.Point.Slot)} {

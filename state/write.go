@@ -51,6 +51,11 @@ func (db *DB) begin(v version) *writer {
 
 // flush applies the batch, waits until it has reached d, and starts the next one.
 func (w *writer) flush(ctx context.Context, d store.Durability) error {
+	if w.batch.Len() > 0 {
+		if err := w.db.keys.Write(); err != nil {
+			return &StorageError{"writing", err}
+		}
+	}
 	ticket, err := w.db.store.Apply(ctx, w.batch, d)
 	if err == nil {
 		err = ticket.Wait(env.WithoutCancel(ctx)) // the next writer must see every accepted batch

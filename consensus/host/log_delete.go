@@ -21,6 +21,10 @@ func DeleteLog(ctx context.Context, st store.Store, protocol, group string) erro
 		return fmt.Errorf("%w: %q and %q are not the names of a protocol and a group", ErrConfig, protocol, group)
 	}
 	s := newLogStore(&Config{Store: st, Log: LogConfig{Group: group}}, &logProtocol{name: protocol})
+	// The records of a group have no protocol in their keys, so those of another protocol's log would be deleted.
+	if stored, err := st.Get([]byte(s.key(logProtocolKey))); err == nil && isLogName(string(stored)) && string(stored) != protocol {
+		return fmt.Errorf("%w: the log of group %q was written by protocol %s, not %s", ErrConfig, group, stored, protocol)
+	}
 	if id, err := loadLogRecord[roster.Identity](s, logIdentityKey); err == nil && id.Joined() { // a damaged log is deleted too
 		b := new(store.Batch)
 		b.Put(s.formerKey(), s.codec.Append(nil, id))

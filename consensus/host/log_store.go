@@ -41,7 +41,7 @@ func newLogStore(c *Config, p *logProtocol) *logStore {
 	return &logStore{config: c, protocol: p, codec: logRecords()}
 }
 
-func (s *logStore) key(name string) string { return "log/" + s.config.Log.Group + "/" + name }
+func (s *logStore) key(name string) string { return logKeyPrefix(s.config.Log.Group) + name }
 
 func (s *logStore) tableName() string {
 	return strings.TrimSuffix(s.protocol.name+"/"+s.config.Log.Group, "/")

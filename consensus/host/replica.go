@@ -68,6 +68,11 @@ func (r *replica) Run(ctx context.Context) error {
 		return err
 	}
 	defer r.phase.Store(ctx, afterRun)
+	keys, err := r.claimKeys(ctx)
+	if err != nil {
+		return err
+	}
+	defer keys.Release()
 	return r.runWithSessions(ctx)
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/keyclaim"
 	"github.com/synodkit/synod/internal/ruletap"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -139,6 +140,11 @@ func (m *module) Offer(tx *stm.Tx, from Peer, bodies ...any) bool {
 }
 
 func (m *module) Run(ctx context.Context) error {
+	keys, err := keyclaim.Take(ctx, m.w.Store, "a rule table", string(prefix(m.table.Name)))
+	if err != nil {
+		return fmt.Errorf("rule: %w", err)
+	}
+	defer keys.Release()
 	defer m.unwind()
 	if m.observer != nil {
 		stopped := m.observer.Running(m)

@@ -44,6 +44,19 @@ func States[S any](s ledger.States[S]) ledger.States[any] {
 
 type states[S any] struct{ ledger.States[S] }
 
+// TypedStates undoes all calls of [States], so that the caller can look for optional methods.
+func TypedStates(s any) any {
+	for {
+		erased, ok := s.(interface{ typed() any })
+		if !ok {
+			return s
+		}
+		s = erased.typed()
+	}
+}
+
+func (s *states[S]) typed() any { return s.States }
+
 func (s *states[S]) Save(ctx context.Context, at chain.Tip, state any) error {
 	return s.States.Save(ctx, at, To[S](state))
 }

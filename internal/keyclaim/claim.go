@@ -4,88 +4,106 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"runtime"
 	"strings"
 
 	"github.com/synodkit/synod/internal/seam"
+	"github.com/synodkit/synod/registry"
 )
 
-// ErrInUse is the refusal of [Take].
+// ErrInUse is the refusal of a second module on the same keys.
 var ErrInUse = errors.New("the store's keys are in use")
 
-// Claim is one module's use of some keys. It lasts only while its holder keeps a reference to it.
-type Claim struct {
-	owner    string
-	store    any
-	prefixes []string
-	world    seam.World // nil outside a simulation
-	alive    func() bool
+const remedy = "give one of the two its own keys with store.Under"
 
-	entry   entry
-	cleanup runtime.Cleanup
+// Claim is one module's use of some keys. It lasts only while something refers to it, as the scope does after
+// [Claim.Keep].
+type Claim struct {
+	owner  string
+	world  seam.World // nil outside a simulation
+	alive  func() bool
+	parent *Claim // see Within; may be nil
+	watch  *Watch // if not nil, the claim refuses nobody
+
+	// The table's lock guards the rest.
+	places   []place
+	cleanups []runtime.Cleanup
+	released bool
 }
 
-// Take claims the keys of st that begin with one of the prefixes, or returns [ErrInUse] with the remedy. The owner
-// completes the phrase "in use by", as in "a pool".
-func Take(ctx context.Context, st any, owner string, prefixes ...string) (*Claim, error) {
-	root, base := Locate(st)
-	c := &Claim{owner: owner, store: root, world: seam.From(ctx)}
-	if !hasIdentity(root) {
-		return c, nil
-	}
-	for _, prefix := range prefixes {
-		c.prefixes = append(c.prefixes, base+prefix)
-	}
+type parentKey struct{}
+
+// New returns a claim that has no keys yet. The owner is the subject of a sentence, as in "a pool".
+func New(ctx context.Context, owner string) *Claim {
+	c := &Claim{owner: owner, world: seam.From(ctx)}
 	c.alive = lifeOf(c.world)
-	if err := claims.add(c); err != nil {
+	c.parent, _ = ctx.Value(parentKey{}).(*Claim)
+	return c
+}
+
+// Take is [New] and [Claim.Add].
+func Take(ctx context.Context, st any, owner string, prefixes ...string) (*Claim, error) {
+	c := New(ctx, owner)
+	if err := c.Add(st, prefixes...); err != nil {
 		return nil, err
 	}
 	return c, nil
 }
 
-// Release ends the claim. A second call does nothing.
-func (c *Claim) Release() {
-	c.cleanup.Stop()
-	claims.remove(c.entry)
-}
-
-// conflict returns the refusal of c if held, which may be nil, has some of its keys.
-func (c *Claim) conflict(held *Claim) error {
-	// The worlds are compared first, since only the running simulation may be asked about its machines.
-	if held == nil || held.world != c.world || held.store != c.store || !held.alive() {
+// Add claims the keys of st that begin with one of the prefixes, or returns [ErrInUse] and claims none of them.
+func (c *Claim) Add(st any, prefixes ...string) error {
+	root, base := Locate(st)
+	if !hasIdentity(root) {
 		return nil
 	}
-	for _, ours := range c.prefixes {
-		for _, theirs := range held.prefixes {
-			if strings.HasPrefix(ours, theirs) || strings.HasPrefix(theirs, ours) {
-				return fmt.Errorf("%w: %s needs those that begin with %q, and %s has them; give one of the two its own keys with store.Under",
-					ErrInUse, c.owner, max(ours, theirs), held.owner)
-			}
-		}
+	var wanted []place
+	for _, prefix := range prefixes {
+		wanted = append(wanted, place{store: root, prefix: base + prefix})
 	}
-	return nil
+	return claims.add(c, wanted)
 }
 
-// Locate returns the store that holds the keys of st, and the prefix that they have there. It follows the
-// method Beneath, which the result of store.Under and Synod's own wrappers have.
-func Locate(st any) (root any, prefix string) {
-	for {
-		wrapper, ok := st.(interface{ Beneath() (any, string) })
-		if !ok {
-			return st, prefix
-		}
-		parent, outer := wrapper.Beneath()
-		st, prefix = parent, outer+prefix
+// Release ends the claim, and all that were made within it. A second call does nothing.
+func (c *Claim) Release() { claims.release(c) }
+
+// Keep releases c when s ends, after all that s starts from now on.
+func (c *Claim) Keep(s *registry.Scope) error {
+	_, err := registry.Acquire(s, "keys of "+c.owner,
+		func(context.Context) (*Claim, error) { return c, nil },
+		func(context.Context, *Claim) error { c.Release(); return nil })
+	if err != nil {
+		c.Release()
 	}
+	return err
 }
 
-// hasIdentity reports whether == can tell st from other stores. Comparing a struct that holds a function would
-// panic, and all values of a type without fields, such as a store that discards everything, may be equal.
-func hasIdentity(st any) bool {
-	v := reflect.ValueOf(st)
-	content := reflect.Indirect(v)
-	return content.IsValid() && content.Type().Size() > 0 && v.Comparable()
+// Open calls open, and releases c if that fails or panics.
+func (c *Claim) Open(open func() error) error {
+	opened := false
+	defer func() {
+		if !opened {
+			c.Release()
+		}
+	}()
+	err := open()
+	opened = err == nil
+	return err
+}
+
+// Within returns a context for the owner's own parts. Their claims may have the keys of c, and end with c at the latest.
+func (c *Claim) Within(ctx context.Context) context.Context {
+	return context.WithValue(ctx, parentKey{}, c)
+}
+
+// refuses reports whether c keeps another claim of its world from its keys.
+func (c *Claim) refuses(other *Claim) bool {
+	ended := c.released || !c.alive() || c.parent != nil && c.parent.released
+	return !ended && c.watch == nil && c != other && c != other.parent
+}
+
+func (c *Claim) refusal(wanted, held place, holder *Claim) error {
+	shared := strings.TrimSuffix(max(wanted.prefix, held.prefix), "\x00")
+	return fmt.Errorf("%w: %s needs those that begin with %q, and %s has them; %s", ErrInUse, c.owner, shared, holder.owner, remedy)
 }
 
 // lifeOf returns a function that reports whether the caller's simulated machine has not crashed since.

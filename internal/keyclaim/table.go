@@ -2,6 +2,7 @@ package keyclaim
 
 import (
 	"hash/maphash"
+	"iter"
 	"runtime"
 	"slices"
 	"sync"
@@ -19,31 +20,72 @@ type table struct {
 	byStore map[uint64][]weak.Pointer[Claim] // by a hash of the world and the store
 }
 
-// entry is the place of a claim in the table.
+// entry lists a claim for one of its places.
 type entry struct {
 	hash  uint64
 	claim weak.Pointer[Claim]
 }
 
-// add enters c, unless it conflicts with another claim.
-func (t *table) add(c *Claim) error {
-	c.entry = entry{maphash.Comparable(t.seed, [2]any{c.world, c.store}), weak.Make(c)}
+func (t *table) entryOf(c *Claim, p place) entry {
+	return entry{maphash.Comparable(t.seed, [2]any{c.world, p.store}), weak.Make(c)}
+}
+
+// add gives c all the wanted places, or none.
+func (t *table) add(c *Claim, wanted []place) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	others := t.byStore[c.entry.hash]
-	for _, other := range others {
-		if err := c.conflict(other.Value()); err != nil {
-			return err
+	if c.released { // its module's start has been given up, and has not noticed yet
+		return nil
+	}
+	for _, p := range wanted {
+		for holder, held := range t.overlapping(c, p) {
+			if holder.refuses(c) {
+				return c.refusal(p, held, holder)
+			}
 		}
 	}
-	t.byStore[c.entry.hash] = append(others, c.entry.claim)
-	c.cleanup = runtime.AddCleanup(c, t.remove, c.entry)
+	for _, p := range wanted {
+		e := t.entryOf(c, p)
+		t.byStore[e.hash] = append(t.byStore[e.hash], e.claim)
+		c.places = append(c.places, p)
+		c.cleanups = append(c.cleanups, runtime.AddCleanup(c, t.collect, e))
+	}
 	return nil
 }
 
-func (t *table) remove(e entry) {
+// overlapping yields the claims in the world of c that have keys of p, each with that place. The caller holds the lock.
+func (t *table) overlapping(c *Claim, p place) iter.Seq2[*Claim, place] {
+	return func(yield func(*Claim, place) bool) {
+		for _, pointer := range t.byStore[t.entryOf(c, p).hash] {
+			other := pointer.Value()
+			if other == nil || other.world != c.world {
+				continue
+			}
+			if i := slices.IndexFunc(other.places, p.overlaps); i >= 0 && !yield(other, other.places[i]) {
+				return
+			}
+		}
+	}
+}
+
+func (t *table) release(c *Claim) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	for i, p := range c.places {
+		c.cleanups[i].Stop()
+		t.remove(t.entryOf(c, p))
+	}
+	c.released, c.places, c.cleanups = true, nil, nil
+}
+
+// collect removes the entry of a claim that was never released.
+func (t *table) collect(e entry) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.remove(e)
+}
+
+func (t *table) remove(e entry) {
 	t.byStore[e.hash] = slices.DeleteFunc(t.byStore[e.hash], func(p weak.Pointer[Claim]) bool { return p == e.claim })
 	if len(t.byStore[e.hash]) == 0 {
 		delete(t.byStore, e.hash)

@@ -83,3 +83,14 @@ func TestTwoGuardsOfOneStoreNeverMakeItStale(t *testing.T) {
 		}
 	}
 }
+
+// partOf is what store.Under makes of a store on disk.
+type partOf struct{ storeIn }
+
+func (p partOf) Beneath() (any, string) { return p.storeIn, "second/" }
+
+func TestEachPartOfAStoreHasItsOwnGenerationFile(t *testing.T) {
+	file, err := DefaultGenerationFile(partOf{storeIn{dir: t.TempDir()}}, "a")
+	require.NoError(t, err)
+	require.Equal(t, "generation-second%2Fa", filepath.Base(file))
+}

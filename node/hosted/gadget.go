@@ -33,6 +33,7 @@ func NewGadget(p host.Protocol, producer *node.Engine, c Config) (*node.Engine, 
 	e := *votes
 	e.Name, e.Sessions = votes.Name+"-"+producer.Name, slices.Concat(votes.Sessions, producer.Sessions)
 	e.Forks, e.ExternalFinality, e.NetworkTime = producer.Forks, true, producer.NetworkTime
+	e.KeyPrefixes = slices.Concat(votes.KeyPrefixes, producer.KeyPrefixes)
 	e.StallAfter = max(e.StallAfter, producer.StallAfter)
 	e.Finality.Proof = g.justification
 	if e.Key.IsZero() {

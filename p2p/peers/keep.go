@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/keyclaim"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -76,6 +77,11 @@ func (b board) restore(tx *stm.Tx, all []keptScore) {
 }
 
 func (l *ledger) Keep(ctx context.Context, st Store) error {
+	keys, err := keyclaim.Take(ctx, st, "a ledger of peers", scoresKey)
+	if err != nil {
+		return fmt.Errorf("peers: %w", err)
+	}
+	defer keys.Release()
 	written := uint64(0)
 	for {
 		err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(l.fines.Get(tx) != written); return nil })
