@@ -1,0 +1,9 @@
+package combinations
+
+import (
+	"testing"
+
+	"github.com/synodkit/synod/registry/registrytest"
+)
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
