@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/keyclaim"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
@@ -167,6 +168,8 @@ func (r *running) startBeside(ctx context.Context, s *registry.Scope, earlier []
 			return errors.New("it was not refused, although it has the keys or the protocols of another part")
 		case clash.store && errors.Is(err, keyclaim.ErrInUse) && strings.Contains(err.Error(), "store.Under"):
 			r.has.store = false
+		case r.has.store && len(earlier) > 0 && errors.As(err, new(*node.IdentityError)) && strings.Contains(err.Error(), "store.Under"):
+			r.has.store = false // a node begins only on an empty store, so that it notices a wrong directory
 		case clash.network && errors.Is(err, mesh.ErrTaken) && namesNetworkRemedy(err):
 			r.has.network = false
 		default:
