@@ -18,6 +18,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/keyclaim"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/mesh"
@@ -39,6 +40,7 @@ type rig struct {
 	net     *simnet.Net
 	genesis chain.Genesis
 
+	keys   map[store.Store]*keyclaim.Claim // of the node that has opened it last
 	nodes  int
 	events stm.Var[[]PeerEvent] // of all nodes
 }
@@ -61,7 +63,10 @@ func runRig(t *testing.T, body func(r *rig)) {
 				public := rigKey(i).Public()
 				g.Keys = append(g.Keys, public[:])
 			}
-			body(&rig{Assertions: require.New(panicking{t}), ctx: ctx, scope: s, net: simnet.New(simnet.Config{Latency: time.Millisecond}), genesis: g})
+			body(&rig{
+				Assertions: require.New(panicking{t}), ctx: ctx, scope: s, genesis: g,
+				net: simnet.New(simnet.Config{Latency: time.Millisecond}), keys: map[store.Store]*keyclaim.Claim{},
+			})
 			return done
 		})
 	})
@@ -198,7 +203,13 @@ func (r *rig) open(options ...option) *assembly {
 	n, err := newAssembly(r.config(options...))
 	r.NoError(err)
 	r.NoError(r.scope.Daemon(r.ctx, "inbox", n.conduct.keepListening))
-	r.NoError(n.open(r.ctx, r.scope))
+	if earlier := r.keys[n.cfg.Store]; earlier != nil { // opening a store again stands for a restart
+		earlier.Release()
+	}
+	n.keys, err = claimKeys(r.ctx, n.cfg)
+	r.NoError(err)
+	r.keys[n.cfg.Store] = n.keys
+	r.NoError(n.open(n.keys.Within(r.ctx), r.scope))
 	return n
 }
 

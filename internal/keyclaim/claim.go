@@ -23,7 +23,7 @@ type Claim struct {
 	world  seam.World // nil outside a simulation
 	alive  func() bool
 	parent *Claim // see Within; may be nil
-	watch  *Watch // if not nil, the claim refuses nobody
+	watch  *Watch // if not nil, the claim has no world, refuses nobody, and is not refused
 
 	// The table's lock guards the rest.
 	places   []place
@@ -95,10 +95,28 @@ func (c *Claim) Within(ctx context.Context) context.Context {
 	return context.WithValue(ctx, parentKey{}, c)
 }
 
-// refuses reports whether c keeps another claim of its world from its keys.
+// Holder lets the parts of a module find its claim on a value that they are given, whatever their context is. A public
+// type embeds it under an unexported alias.
+type Holder struct{ claim *Claim }
+
+// Holder returns one for c, which may be nil.
+func (c *Claim) Holder() Holder { return Holder{c} }
+
+func (h Holder) heldClaim() *Claim { return h.claim }
+
+// WithinHeld is [Claim.Within] for the claim of a value that embeds a [Holder].
+func WithinHeld(ctx context.Context, h interface{ heldClaim() *Claim }) context.Context {
+	return h.heldClaim().Within(ctx)
+}
+
+// refuses reports whether c keeps another claim from its keys.
 func (c *Claim) refuses(other *Claim) bool {
+	// The worlds come first, since only the running simulation may be asked about its machines.
+	if c.watch != nil || other.watch != nil || c.world != other.world {
+		return false
+	}
 	ended := c.released || !c.alive() || c.parent != nil && c.parent.released
-	return !ended && c.watch == nil && c != other && c != other.parent
+	return !ended && c != other && c != other.parent
 }
 
 func (c *Claim) refusal(wanted, held place, holder *Claim) error {

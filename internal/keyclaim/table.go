@@ -17,7 +17,7 @@ var claims = table{seed: maphash.MakeSeed(), byStore: map[uint64][]weak.Pointer[
 type table struct {
 	seed    maphash.Seed
 	mu      sync.Mutex
-	byStore map[uint64][]weak.Pointer[Claim] // by a hash of the world and the store
+	byStore map[uint64][]weak.Pointer[Claim] // by a hash of the store
 }
 
 // entry lists a claim for one of its places.
@@ -27,7 +27,7 @@ type entry struct {
 }
 
 func (t *table) entryOf(c *Claim, p place) entry {
-	return entry{maphash.Comparable(t.seed, [2]any{c.world, p.store}), weak.Make(c)}
+	return entry{maphash.Comparable(t.seed, p.store), weak.Make(c)}
 }
 
 // add gives c all the wanted places, or none.
@@ -38,7 +38,7 @@ func (t *table) add(c *Claim, wanted []place) error {
 		return nil
 	}
 	for _, p := range wanted {
-		for holder, held := range t.overlapping(c, p) {
+		for holder, held := range t.overlapping(p) {
 			if holder.refuses(c) {
 				return c.refusal(p, held, holder)
 			}
@@ -53,12 +53,12 @@ func (t *table) add(c *Claim, wanted []place) error {
 	return nil
 }
 
-// overlapping yields the claims in the world of c that have keys of p, each with that place. The caller holds the lock.
-func (t *table) overlapping(c *Claim, p place) iter.Seq2[*Claim, place] {
+// overlapping yields the claims that have keys of p, each with that place. The caller holds the lock.
+func (t *table) overlapping(p place) iter.Seq2[*Claim, place] {
 	return func(yield func(*Claim, place) bool) {
-		for _, pointer := range t.byStore[t.entryOf(c, p).hash] {
+		for _, pointer := range t.byStore[maphash.Comparable(t.seed, p.store)] {
 			other := pointer.Value()
-			if other == nil || other.world != c.world {
+			if other == nil {
 				continue
 			}
 			if i := slices.IndexFunc(other.places, p.overlaps); i >= 0 && !yield(other, other.places[i]) {

@@ -14,9 +14,36 @@ type Watch struct {
 
 // NewWatch returns [ErrInUse] if a claim has some of the keys.
 func NewWatch(ctx context.Context, st any, owner, prefix string) (*Watch, error) {
-	w := &Watch{claim: New(ctx, owner)}
-	w.claim.watch = w
-	return w, w.claim.Add(st, prefix)
+	w := new(Watch)
+	w.claim = &Claim{owner: owner, watch: w}
+	if err := w.claim.Add(st, prefix); err != nil {
+		return nil, err
+	}
+	// A simulated task may open an unused store with context.Background, and asking that for its world would panic.
+	if !w.besideClaim() {
+		return w, nil
+	}
+	probe, err := Take(ctx, st, owner, prefix)
+	if err != nil {
+		w.claim.Release()
+		return nil, err
+	}
+	probe.Release()
+	return w, nil
+}
+
+// besideClaim reports whether a claim of any world, live or not, has some of the keys.
+func (w *Watch) besideClaim() bool {
+	claims.mu.Lock()
+	defer claims.mu.Unlock()
+	for _, p := range w.claim.places {
+		for other := range claims.overlapping(p) {
+			if other.watch == nil {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Write precedes each write. It returns [ErrInUse] if the owner of another Watch has written since w was made, because
@@ -28,7 +55,7 @@ func (w *Watch) Write() error {
 		return fmt.Errorf("%w: %s cannot write, since another has written the same keys after it was opened; %s", ErrInUse, w.claim.owner, remedy)
 	}
 	for _, p := range w.claim.places {
-		for other := range claims.overlapping(w.claim, p) {
+		for other := range claims.overlapping(p) {
 			if other.watch != nil && other.watch != w {
 				other.watch.outdated = true
 			}
