@@ -2,6 +2,7 @@ package valuecodec
 
 import (
 	"fmt"
+	"math/big"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,4 +21,21 @@ func TestJSONShowsKeysAsPackageJSONReadsThem(t *testing.T) {
 	text, err = JSON(&map[tenths]struct{}{15: {}})
 	require.NoError(t, err)
 	require.Equal(t, `{"15":{}}`, string(text))
+}
+
+// colour has a JSON that could be the name of a member, but json.Unmarshal reads such a key only as a number.
+type colour uint8
+
+func (colour) MarshalJSON() ([]byte, error) { return []byte(`"red"`), nil }
+
+func TestAnEmptyObjectChangesNoKey(t *testing.T) {
+	text, err := JSON(&map[colour]struct{}{1: {}, 2: {}})
+	require.NoError(t, err)
+	require.Equal(t, `{"1":{},"2":{}}`, string(text))
+}
+
+func TestJSONShowsABigIntUnderAnyKey(t *testing.T) {
+	text, err := JSON(&map[tenths]big.Int{15: *big.NewInt(7)})
+	require.NoError(t, err)
+	require.Equal(t, `{"15":7}`, string(text))
 }
