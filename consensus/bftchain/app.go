@@ -46,7 +46,7 @@ func newReplica(p host.Protocol, c host.Config, g chain.Genesis, m modules, warn
 	c.Limits.BodyBytes = blockapp.BodyBytes
 	c.Mempool = compactPool{m, traits.Merges}
 	if traits.Merges {
-		c.App = &batchApp{a}
+		c.App = &batchApp{a, g}
 	}
 	replica, err := p.New(c)
 	a.Replica = replica
@@ -55,5 +55,7 @@ func newReplica(p host.Protocol, c host.Config, g chain.Genesis, m modules, warn
 
 // work is host.Config.Work. It reports whether the next block is due.
 func (a *app) work(tx *stm.Tx) bool {
-	return (a.tree.waiting(tx) || a.stale.WantsRival(tx)) && a.clock.Reached(tx, a.NextBlockAt(tx))
+	return a.wantsBlock(tx) && a.clock.Reached(tx, a.NextBlockAt(tx))
 }
+
+func (a *app) wantsBlock(tx *stm.Tx) bool { return a.tree.waiting(tx) || a.stale.WantsRival(tx) }

@@ -7,18 +7,23 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/blockapp"
 	"github.com/synodkit/synod/stm"
 )
 
 // batchApp is the application of a protocol with Traits.Merges. No validator knows which transactions will
 // come before its own, so each proposes a batch, and every node derives one block from each decision.
-type batchApp struct{ *app }
+type batchApp struct {
+	*app
+	genesis chain.Genesis
+}
 
-// Prepare returns an empty payload if nothing is due, which lets the protocol rest.
+// Prepare returns an empty payload if nothing waits, which lets the protocol rest. It does not ask whether a
+// block is due: a faulty validator can use up every slot with rounds of its own, and then none ever is.
 func (a *batchApp) Prepare(ctx context.Context, _ uint64, bytesMax int) ([]byte, error) {
-	if due, err := stm.Query(ctx, a.work); err != nil || !due {
-		return nil, err
+	if !stm.Peek(ctx, a.wantsBlock) {
+		return nil, nil
 	}
 	parent := stm.Peek(ctx, a.tree.final)
 	slot := stm.Peek(ctx, func(tx *stm.Tx) chain.Slot { return a.clock.SlotAfter(tx, parent.tip.Point.Slot) })
@@ -26,7 +31,8 @@ func (a *batchApp) Prepare(ctx context.Context, _ uint64, bytesMax int) ([]byte,
 	if err != nil {
 		return nil, err
 	}
-	b, room := blockapp.Batch{Slot: slot}, bytesMax-blockapp.ItemHeadBytes
+	// The batch states the present, since the others would put off the slot after a tip that is ahead.
+	b, room := blockapp.Batch{Slot: a.genesis.SlotAt(env.Now(ctx))}, bytesMax-blockapp.ItemHeadBytes
 	for _, tx := range txs[:min(len(txs), blockapp.BatchTxsMax)] {
 		if room -= blockapp.ItemHeadBytes + len(tx); room < 0 {
 			break
@@ -71,7 +77,9 @@ func (a *batchApp) derive(ctx context.Context, payload []byte) ([]byte, error) {
 	}
 	parent := stm.Peek(ctx, a.tree.final)
 	// Each decision takes a slot, so without this wait quick rounds would move the chain's time ahead.
-	if _, err := a.AwaitSlotAfter(ctx, parent.tip.Point.Slot); err != nil {
+	// It lasts for a slot at most, since a slow clock must not hold up the host's application task.
+	next, limit := a.clock.Earliest(parent.tip.Point.Slot), env.Now(ctx).Add(a.genesis.SlotLength)
+	if err := stm.Await(ctx, func(tx *stm.Tx) bool { return a.clock.Reached(tx, next) || env.Reached(tx, limit) }); err != nil {
 		return nil, err
 	}
 	stm.Commit(ctx, a.UseUpSlot)

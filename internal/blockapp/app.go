@@ -177,7 +177,7 @@ func (a *App) prepare(ctx context.Context, height uint64, pending [][]byte) ([]b
 	case err != nil: // the round is lost; Apply reports the divergence if the ancestor is decided
 		return nil, ctx.Err()
 	}
-	slot, err := a.AwaitSlotAfter(ctx, parent.Point.Slot)
+	slot, err := a.awaitSlotAfter(ctx, parent.Point.Slot)
 	if err != nil {
 		return nil, err
 	}
@@ -192,9 +192,9 @@ func (a *App) prepare(ctx context.Context, height uint64, pending [][]byte) ([]b
 	return a.Encode(b), nil
 }
 
-// AwaitSlotAfter waits until the interval after a parent's slot is over, and returns the slot for its
+// awaitSlotAfter waits until the interval after a parent's slot is over, and returns the slot for its
 // child. The wait has a limit, because a slow clock must not hold up the host's application task.
-func (a *App) AwaitSlotAfter(ctx context.Context, parent chain.Slot) (chain.Slot, error) {
+func (a *App) awaitSlotAfter(ctx context.Context, parent chain.Slot) (chain.Slot, error) {
 	limit := env.Now(ctx).Add(min(a.clock.interval, a.config.Timeout/2))
 	return stm.Query(ctx, func(tx *stm.Tx) chain.Slot {
 		tx.Check(a.clock.Reached(tx, a.clock.Earliest(parent)) || env.Reached(tx, limit))
