@@ -195,6 +195,33 @@ func TestStalledPartDelaysOthersOnceAndHoldsFewStreams(t *testing.T) {
 	})
 }
 
+func TestSlowPartDelaysOthersByASecondAtMost(t *testing.T) {
+	simulate(t, func(w world) {
+		a, err := w.net.Join(w.ctx, "a", simnet.NodeConfig{AcceptMax: 1000})
+		w.NoError(err)
+		b, slow, served := w.caller("b"), w.listen(a, "/slow"), 0
+		w.scope.Go("one at a time", func(ctx context.Context) error {
+			return mesh.Accept(ctx, slow, func(p2p.Incoming) {
+				served++
+				_ = env.Sleep(ctx, 900*time.Millisecond) // the loop ends with ctx
+			})
+		})
+		x := w.collect(w.listen(a, "/x"))
+		for round := range 2 { // the part catches up between the rounds
+			for range 50 {
+				w.open(b, "/slow")
+			}
+			w.open(b, "/x")
+			w.NoError(env.Sleep(w.ctx, 500*time.Millisecond))
+			w.Len(*x, round)
+			w.NoError(env.Sleep(w.ctx, time.Second))
+			w.Len(*x, round+1)
+			w.NoError(env.Sleep(w.ctx, time.Minute))
+		}
+		w.Equal(100, served)
+	})
+}
+
 func TestBurstForOnePartLosesNoStream(t *testing.T) {
 	simulate(t, func(w world) {
 		a, err := w.net.Join(w.ctx, "a", simnet.NodeConfig{AcceptMax: 1000})
