@@ -3,6 +3,7 @@ package kvledger_test
 import (
 	"encoding/json"
 	"errors"
+	"maps"
 	"math"
 	"testing"
 	"time"
@@ -44,6 +45,13 @@ func TestTableOfAnotherVersionIsNotEmpty(t *testing.T) {
 		refused("before/2", "before:2", "before@hex@/8000000000000002")
 		require.Equal(t, "true", must(ask(t, ch, l, "before/1")), "the migration has left it behind")
 		require.Empty(t, must(ask(t, ch, l, "after/3")))
+		view := func(read func(*kvledger.Context)) error {
+			ch.View(read) // a test may look at any table
+			return ch.State().View(func(c *kvledger.Context) error { read(c); return nil })
+		}
+		require.ErrorIs(t, view(func(c *kvledger.Context) { before.Get(c, 2) }), kvledger.ErrVersion)
+		require.ErrorIs(t, view(func(c *kvledger.Context) { _ = maps.Collect(before.From(c, 2)) }), kvledger.ErrVersion)
+		require.NoError(t, view(func(c *kvledger.Context) { before.Get(c, 1); _ = maps.Collect(before.All(c)); after.Get(c, 3) }))
 		tables := l.Schema(ch.State()).TableTypes
 		require.Equal(t, []bool{false, true}, []bool{tables[0].OfOtherVersion, tables[1].OfOtherVersion})
 
@@ -52,6 +60,28 @@ func TestTableOfAnotherVersionIsNotEmpty(t *testing.T) {
 			_, _, err := release.Spec().VerifyQuery(ch.Genesis(), ch.Block(), "before/2", proof)
 			require.ErrorIs(t, err, kvledger.ErrVersion, "a node proves the absence all the same")
 		}
+	}
+}
+
+// A version without Rules has a list from a package such as bank, and leaves its own tables out.
+func TestTableThatOnlyTheNextVersionListsMayBeInUse(t *testing.T) {
+	const own kvledger.Table[int, bool] = "own"
+	const has kvledger.View[struct{ Key int }, bool] = "has"
+	first := bank(scripts{"": func(c *kvledger.Context) error { own.Set(c, 1, true); return nil }})
+	first.Rules, first.Tables = 0, []kvledger.Queryable{balances}
+	next := first.Next()
+	next.Rules, next.Tables = 2, []kvledger.Queryable{balances, own}
+	next.Views = []kvledger.ViewHandler{has.Handle(0, func(c *kvledger.Context, args struct{ Key int }) (bool, error) {
+		_, found := own.Get(c, args.Key)
+		return found, nil
+	})}
+	ch, l := kvledgertest.New(t, first, kvledger.Genesis{}), next.Spec()
+	require.Empty(t, must(ch.Send(key(0), run(""))))
+
+	require.Empty(t, must(ask(t, ch, l, "own/2")))
+	require.Equal(t, "true", must(ask(t, ch, l, `@has/{"Key":1}`)))
+	for _, table := range l.Schema(ch.State()).TableTypes {
+		require.False(t, table.OfOtherVersion, table.Name)
 	}
 }
 

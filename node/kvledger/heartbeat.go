@@ -115,7 +115,7 @@ func (l *chainLedger) Heartbeat(ctx context.Context, s State, key sign.PrivateKe
 	}
 	validator := key.Public()
 	due := false
-	err := s.View(func(c *Context) error {
+	err := s.inspect(func(c *Context) error {
 		due = r.checkDue(c.draft, validator, s.head.Time) == nil
 		return nil
 	})
@@ -147,7 +147,7 @@ func (l *chainLedger) MissingSeat(s State, key sign.PublicKey) string {
 		return "this validator is elected, but its seat takes up to two epochs to come into effect"
 	}
 	hadSeat := false
-	_ = s.View(func(c *Context) error { // Heartbeat reports a failed read
+	_ = s.inspect(func(c *Context) error { // Heartbeat reports a failed read
 		_, hadSeat = c.draft.lastSeen(key)
 		return nil
 	})

@@ -35,6 +35,9 @@ func (s State) Prove(read func(*Context) error) (proof []byte, err error) {
 // Verify runs the function that was given to [State.Prove] on the proof alone. If it returns nil, the
 // function has seen the state after b. The block must come from a trusted source, such as a
 // light.Client. The error of a wrong or incomplete proof wraps state.ErrProof.
+//
+// No block says which tables its version has, so a table of another version looks empty. Let the function
+// check [Context.Version], or verify a query with the VerifyQuery of [App.Spec], which knows the versions.
 func Verify(b chain.Block, proof []byte, read func(*Context) error) error {
 	r := cbor.NewReader("proof", proof)
 	root, ok := blockRoot(b)

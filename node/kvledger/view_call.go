@@ -66,7 +66,7 @@ func (q queries) runView(c *Context, version *rules, query string) (string, erro
 		return "", fmt.Errorf("%w: the state has version %d, and this program has the view only for %v", ErrVersion, number, call.versions())
 	}
 	c.draft.heartbeat = version.heartbeat
-	c.draft.lacksTable = func(s schema) bool { return q.rules.versionLacks(version, s) }
+	c.draft.lacksTable = func(s schema) bool { return q.rules.versionLacks(c, version, s) }
 	result, err := handler.read(c, call.values)
 	if err != nil {
 		return "", err

@@ -98,6 +98,11 @@ func TestFaultyViewFailsOnlyItsRequest(t *testing.T) {
 				balance(c, c.Sender)
 			}
 		},
+		"the work exceeds": func(c *kvledger.Context) (string, error) {
+			var climb func() uint64
+			climb = func() uint64 { return balance(c, c.Sender) + climb() }
+			return fmt.Sprint(climb()), nil
+		},
 		"the answer: 1048581 bytes": func(*kvledger.Context) (string, error) { return strings.Repeat("x", kvledger.AnswerBytesMax), nil },
 		"the answer: 1200002 bytes": func(*kvledger.Context) (string, error) { return strings.Repeat("\x00", 200_000), nil },
 		"table notes: App.Tables of version 0 does not list it": func(c *kvledger.Context) (string, error) {

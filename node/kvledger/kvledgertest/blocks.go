@@ -1,6 +1,7 @@
 package kvledgertest
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"testing"
@@ -153,7 +154,26 @@ func (b *blocks) Advance(d time.Duration) {
 // View lets a function read the tables after the last block.
 func (b *blocks) View(read func(*kvledger.Context)) {
 	b.t.Helper()
-	b.must("reading the state", b.state.View(func(c *kvledger.Context) error { read(c); return nil }))
+	b.must("reading the state", viewAnyTable(b.state, func(c *kvledger.Context) error { read(c); return nil }))
+}
+
+// viewAnyTable is like State.View, but lets a test find a table of another version empty. The test may check
+// that a migration has emptied the table, or add up the tables of two versions.
+func viewAnyTable(s kvledger.State, read func(*kvledger.Context) error) error {
+	if read == nil { // a Simulation needs no Invariant
+		return nil
+	}
+	returned := false
+	var own error
+	err := s.View(func(c *kvledger.Context) error {
+		own = read(c)
+		returned = true
+		return own
+	})
+	if returned && errors.Is(err, kvledger.ErrVersion) {
+		return own
+	}
+	return err
 }
 
 // Genesis returns the chain's genesis.
