@@ -14,7 +14,9 @@ type keyspace struct {
 	prefix string
 }
 
-func (k keyspace) part() store.Store { return store.Under(k.store, k.prefix) }
+// part hides the store's own prefix, which may leave no room below store.PrefixBytesMax. A service's keys
+// fit store.KeyBytesMax with their prefixes, so they need none.
+func (k keyspace) part() store.Store { return store.Under(struct{ store.Store }{k.store}, k.prefix) }
 
 func (k keyspace) Get(key []byte) ([]byte, error) { return k.part().Get(key) }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"strings"
 	"testing"
 	"time"
 
@@ -148,7 +149,22 @@ func TestSecondServiceNodeWithAGenerationFileNeedsItsOwnKeys(t *testing.T) {
 			return err
 		}
 		require.NoError(t, start(0, at.stores[0]))
-		require.ErrorIs(t, start(1, at.stores[0]), keyclaim.ErrInUse)
+		err := start(1, at.stores[0])
+		require.ErrorIs(t, err, keyclaim.ErrInUse)
+		require.ErrorContains(t, err, "run all groups on one Node")
 		require.NoError(t, start(1, store.Under(at.stores[0], "second/")))
+	})
+}
+
+// A service divides its store further, which must not count against the program's prefix.
+func TestServiceRunsUnderTheLongestPrefix(t *testing.T) {
+	atSite(t, func(ctx context.Context, s *registry.Scope, at site) {
+		for i, st := range at.stores {
+			at.stores[i] = store.Under(st, strings.Repeat("p", store.PrefixBytesMax))
+		}
+		name := strings.Repeat("n", 64)
+		use, err := startService(tendermint.Protocol(), name, name)(ctx, s, at)
+		require.NoError(t, err)
+		require.NoError(t, use(ctx, 1))
 	})
 }
