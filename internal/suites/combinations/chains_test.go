@@ -13,7 +13,9 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/consensus/bftchain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
@@ -172,6 +174,50 @@ func startTree(prefix string) starter {
 			return cmp.Or(err, at.expect(n, strings.Fields(string(got))))
 		}, err
 	}
+}
+
+// finalWords is words as package bftchain takes it.
+type finalWords struct{ words }
+
+func (finalWords) Body(txs [][]byte) []byte { return bytes.Join(txs, []byte(" ")) }
+
+func (finalWords) Encode(s []string) iter.Seq[[]byte] {
+	return slices.Values([][]byte{[]byte(strings.Join(s, " "))})
+}
+
+func (finalWords) Decode(r io.Reader, _ chain.Block) ([]string, error) {
+	text, err := io.ReadAll(r)
+	return strings.Fields(string(text)), err
+}
+
+func startBFTChain(ctx context.Context, s *registry.Scope, at site) (use, error) {
+	genesis := nodetest.Genesis(at.born, members)
+	genesis.Network = at.name
+	var nodes [members]*bftchain.Node[[]string, string]
+	for i, st := range at.stores {
+		n, err := bftchain.Open(ctx, s, bftchain.Config[[]string, string]{
+			Protocol: tendermint.Protocol(), Genesis: genesis, Ledger: finalWords{}, Key: key(i), Store: st,
+		})
+		if err != nil {
+			return nil, err
+		}
+		nodes[i] = n
+		s.Go("mesh", func(ctx context.Context) error {
+			return mesh.Run(ctx, mesh.Config{Network: at.networks[i], Sessions: n.Sessions, Dial: others(i)})
+		})
+	}
+	return func(ctx context.Context, n int) error {
+		if _, err := nodes[0].Pool.Submit(ctx, []byte(at.word(n))); err != nil {
+			return err
+		}
+		got, err := stm.Query(ctx, func(tx *stm.Tx) []string {
+			for _, member := range nodes {
+				tx.Check(slices.Contains(member.Chain.Selection(tx).State, at.word(n)))
+			}
+			return nodes[1].Chain.Selection(tx).State
+		})
+		return cmp.Or(err, at.expect(n, got))
+	}, nil
 }
 
 // startNodes starts chain nodes under a protocol of the host, or with round-robin leaders if that is nil.

@@ -34,7 +34,7 @@ func atSite(t *testing.T, script func(ctx context.Context, s *registry.Scope, at
 		require.NoError(t, err)
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			defer s.Stop()
-			script(ctx, s, site{&instance{name: "part", born: env.Now(ctx)}, newStores(), networks})
+			script(ctx, s, site{&instance{name: "part", born: env.Now(ctx), decided: map[uint64]string{}}, newStores(), networks})
 			return nil
 		})
 	}).Err)
@@ -166,5 +166,18 @@ func TestServiceRunsUnderTheLongestPrefix(t *testing.T) {
 		use, err := startService(tendermint.Protocol(), name, name)(ctx, s, at)
 		require.NoError(t, err)
 		require.NoError(t, use(ctx, 1))
+	})
+}
+
+func TestBFTChainBesideAReplicaOfItsProtocolFailsToOpenAndWritesNothing(t *testing.T) {
+	atSite(t, func(ctx context.Context, s *registry.Scope, at site) {
+		_, err := startReplicas(tendermint.Protocol(), 1)(ctx, s, at)
+		require.NoError(t, err)
+		require.NoError(t, env.Sleep(ctx, time.Second))
+		_, err = startBFTChain(ctx, s, at)
+		require.ErrorIs(t, err, keyclaim.ErrInUse)
+		for e := range store.Under(at.stores[0], "chain/").Scan(nil, nil) {
+			t.Errorf("the store has the chain's key %q", e.Key)
+		}
 	})
 }

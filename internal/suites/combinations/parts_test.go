@@ -64,6 +64,7 @@ func allParts() []part {
 		{"Raft service", startService(raft.Protocol(), "", "a"), names("log", "group", "map a"), names("host")},
 		{"Raft service of group b", startService(raft.Protocol(), "b", "b"), names("log b", "group b", "map b"), names("host")},
 		{"Tendermint service", startService(tendermint.Protocol(), "", "b"), names("group", "map b"), names("host")},
+		{"BFT chain", startBFTChain, names("chain", "pool", "tendermint"), names("blocks", "host")},
 		{"round-robin node", startNodes(nil), names("chain", "pool"), names("blocks")},
 		{"Tendermint node", startNodes(tendermint.Protocol()), names("chain", "pool", "tendermint"), names("blocks", "host")},
 		{"Raft node", startNodes(raft.Protocol()), names("chain", "pool", "log"), names("blocks", "host")},
