@@ -3,6 +3,7 @@ package history
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -19,7 +20,8 @@ const lagWait = 3 * time.Second
 // pageRequest is a checked request for a page.
 type pageRequest struct {
 	terms  []term
-	before *cursor // nil for the newest page
+	before *cursor       // nil for the newest page
+	final  chain.BlockNo // the node's last final block, which the newest page must cover
 }
 
 // Page returns the items before a cursor, or the newest for "". It takes no turn, so it is not for clients.
@@ -38,6 +40,7 @@ func (x *Index) preparePage(ctx context.Context, f api.HistoryFilter, before str
 		return r, err
 	}
 	first := x.endOf(stm.Peek(ctx, x.cfg.Finalized))
+	r.final = first.height
 	if before != "" {
 		if first, err = x.parseCursor(before); err != nil {
 			return r, err
@@ -59,6 +62,8 @@ func (x *Index) readPage(ctx context.Context, r pageRequest) (page api.HistoryPa
 		page = api.HistoryPage{Since: uint64(v.Since), Height: uint64(v.Tip.BlockNo), Latest: before.String()}
 		if r.before != nil {
 			before = *r.before
+		} else if v.Tip.BlockNo < r.final { // the page would lack the newest items, and look complete
+			return fmt.Errorf("the history is catching up, and has reached block %d of %d", v.Tip.BlockNo, r.final)
 		}
 		if err := x.checkChain(ctx, v, before); err != nil {
 			return err

@@ -45,6 +45,30 @@ func TestCursorWorksAtAnotherNodeThatLags(t *testing.T) {
 	}
 }
 
+// A wallet that missed its own payment in the newest page would pay again.
+func TestNewestPageIsRefusedWhileTheIndexLags(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t).start()
+		s.add(entry("old", "alice", "k"))
+		s.catchUp()
+		described := make(chan struct{})
+		s.final.Store(t.Context(), s.propose(func() []Entry {
+			<-described
+			return []Entry{entry("paid", "alice", "k")}
+		}))
+		answer := httptest.NewRecorder()
+		Route(s.index).Handler(answer, httptest.NewRequest(http.MethodGet, "/history?value=alice", nil))
+		older, err := s.index.Page(t.Context(), all, s.index.endOf(s.tipAt(1)).String())
+		close(described)
+
+		require.Equal(t, http.StatusServiceUnavailable, answer.Code)
+		require.Contains(t, answer.Body.String(), "has reached block 1 of 2")
+		require.NoError(t, err)
+		require.Equal(t, []string{"old"}, namesOf(older.Items))
+		require.Equal(t, []string{"old", "paid"}, namesOf(s.pages(all)))
+	})
+}
+
 func TestCursorOfAReplacedBlockIsRefused(t *testing.T) {
 	s := newSite(t).start()
 	for _, name := range []string{"kept", "lost", "also lost"} {
