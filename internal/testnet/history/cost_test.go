@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -68,7 +69,8 @@ func TestCostOfAPageDoesNotGrowWithTheHistory(t *testing.T) {
 	}
 }
 
-// BenchmarkPage reads full pages from Pebble, for random accounts and from random depths.
+// BenchmarkPage reads and encodes full pages from Pebble, for random accounts and from random depths.
+// The items of an account lie in different blocks of the store, so its page shows the cost of missing the cache.
 func BenchmarkPage(b *testing.B) {
 	const accounts = 500
 	err := registry.Run(b.Context(), func(_ context.Context, scope *registry.Scope) error {
@@ -99,6 +101,8 @@ func (s *site) benchmarkPages(b *testing.B, name string, r *rand.Rand, filter fu
 			page, err := s.index.Page(b.Context(), filter(), before.String())
 			require.NoError(b, err)
 			require.Len(b, page.Items, itemsMax)
+			_, err = json.Marshal(page)
+			require.NoError(b, err)
 		}
 		var memory runtime.MemStats
 		runtime.GC()

@@ -140,29 +140,39 @@ func (x *Index) newestBlock(t term, since, top chain.BlockNo) (matches, error) {
 
 // blocksWithBoth is blocksWith for two terms. Each term skips to the other's next block, so the search
 // costs as much as the rarer term. Keys for each pair of a kind and a value would nearly double the index.
+//
+// A new scan seeks in every level of the store, and a larger store has more levels. So the scan of a
+// goes on for as long as b has the same blocks.
 func (x *Index) blocksWithBoth(a, b term, since, top chain.BlockNo) iter.Seq2[matches, error] {
 	return func(yield func(matches, error) bool) {
-		for lookups := 0; top > since; lookups += 2 {
-			if lookups >= lookupsMax {
-				yield(matches{height: top, unsearched: true}, nil)
-				return
-			}
-			first, err := x.newestBlock(a, since, top)
-			var second matches
-			if err == nil {
-				second, err = x.newestBlock(b, since, first.height)
-			}
-			if err != nil {
-				yield(matches{}, err)
-				return
-			}
-			top = second.height // 0 if a term has no further block
-			if top > since && first.height == top {
-				if !yield(matches{height: top, numbers: intersect(first.numbers, second.numbers)}, nil) {
+		lookups := 0
+	search:
+		for top > since {
+			for first, err := range x.blocksWith(a, since, top) {
+				if err != nil || lookups >= lookupsMax {
+					yield(matches{height: first.height, unsearched: true}, err)
 					return
 				}
-				top--
+				lookups += 3 // at most: a's block, and b's key and scan
+				second, err := x.newestBlockFrom(b, since, first.height)
+				if err == nil && second.height < first.height {
+					top = second.height // 0 if b has no further block
+					continue search
+				}
+				if !yield(matches{height: first.height, numbers: intersect(first.numbers, second.numbers)}, err) || err != nil {
+					return
+				}
 			}
+			return
 		}
 	}
+}
+
+// newestBlockFrom is newestBlock for a term that block top is likely to have. It tries one key before a scan.
+func (x *Index) newestBlockFrom(t term, since, top chain.BlockNo) (matches, error) {
+	numbers, err := x.numbersIn(top, []term{t})
+	if err != nil || len(numbers) > 0 {
+		return matches{height: top, numbers: numbers}, err
+	}
+	return x.newestBlock(t, since, top-1)
 }

@@ -14,7 +14,7 @@ import (
 
 const (
 	itemsMax = 100
-	// pageBytes is the size of stored items at which a page ends. Their JSON can be several times larger.
+	// pageBytes is the size of items at which a page ends. Their JSON can be several times larger.
 	pageBytes = 256 << 10
 	// lookupsMax bounds the work for one page, or for one step of a stream, however few items match.
 	lookupsMax = 512

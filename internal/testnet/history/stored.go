@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -76,22 +77,22 @@ func decodeNumbers(value []byte) (numbers []uint32) {
 	return numbers
 }
 
-// appendItem writes texts as byte strings, since those of a ledger need not be UTF-8.
 func appendItem(b []byte, block chain.Point, e Entry) []byte {
 	b = cbor.AppendArray(b, 8)
 	b = cbor.AppendUint(b, uint64(block.Slot))
 	b = cbor.AppendUint(b, shortHash(block.Hash))
 	b = cbor.AppendBytes(b, e.Tx[:])
-	for _, text := range []string{e.Action, e.From, e.Receipt.Failure, e.Receipt.Reason} {
-		b = cbor.AppendBytes(b, []byte(text))
+	b = appendText(b, e.From, "")
+	for _, text := range []string{e.Action, e.Receipt.Failure, e.Receipt.Reason} {
+		b = appendText(b, text, e.From)
 	}
 	b = cbor.AppendArray(b, len(e.Receipt.Events))
 	for _, event := range e.Receipt.Events {
 		kind, values := event.Exact()
-		b = cbor.AppendBytes(cbor.AppendArray(b, 2), []byte(kind))
+		b = appendText(cbor.AppendArray(b, 2), kind, e.From)
 		b = cbor.AppendArray(b, len(values))
 		for _, value := range values {
-			b = cbor.AppendBytes(b, []byte(value))
+			b = appendText(b, value, e.From)
 		}
 	}
 	return b
@@ -101,7 +102,7 @@ func appendItem(b []byte, block chain.Point, e Entry) []byte {
 type storedItem struct {
 	api.HistoryItem
 	at    cursor
-	bytes int // in the store
+	bytes int // in the store, if its texts had no short forms
 }
 
 func (x *Index) loadItem(at place) (storedItem, error) {
@@ -118,15 +119,23 @@ func (x *Index) loadItem(at place) (storedItem, error) {
 
 func decodeItem(g *chain.Genesis, at place, raw []byte) (storedItem, error) {
 	r := cbor.NewReader("item", raw)
-	text := func() string { return string(r.Bytes(len(raw))) }
 	item := storedItem{bytes: len(raw)}
+	var malformed error
+	text := func() string {
+		stored := r.Bytes(len(raw))
+		decoded, err := decodeText(stored, item.From)
+		malformed = cmp.Or(malformed, err)
+		item.bytes += len(decoded) - len(stored)
+		return decoded
+	}
 	r.Array(8)
 	item.Height = uint64(at.height)
 	item.Time = g.SlotStart(chain.Slot(r.Uint(math.MaxUint64))).UTC()
 	item.at = cursor{at, item.Time.Unix(), r.Uint(math.MaxUint64)}
 	item.Cursor = item.at.String()
 	r.Fixed(item.Tx[:])
-	item.Action, item.From = text(), text()
+	item.From = text()
+	item.Action = text()
 	item.Receipt.Failure, item.Receipt.Reason = text(), text()
 	for range r.List(len(raw), 1) {
 		r.Array(2)
@@ -137,5 +146,5 @@ func decodeItem(g *chain.Genesis, at place, raw []byte) (storedItem, error) {
 		}
 		item.Receipt.Events = append(item.Receipt.Events, api.NewEvent(kind, values))
 	}
-	return item, r.End()
+	return item, cmp.Or(r.End(), malformed)
 }
