@@ -16,6 +16,7 @@ const leaseFor = time.Second
 
 // take checks what came, cheapest first, and hands over what is new.
 func (p *pull[F]) take(ctx context.Context, m *MsgFacts) error {
+	before := p.at
 	facts, err := p.read(m)
 	if err != nil {
 		return p.s.Invalid(err)
@@ -31,8 +32,18 @@ func (p *pull[F]) take(ctx context.Context, m *MsgFacts) error {
 	if err := p.cfg.Verify(t.facts); err != nil {
 		return p.s.Invalid(err)
 	}
+	for ; p.cfg.Singly && len(t.facts) > 1; t.facts = t.facts[1:] { // the cursor moves only with the last fact
+		if err := p.handOver(ctx, t, Batch[F]{p.s.Peer(), m.Urgency, t.facts[:1:1], before}); err != nil {
+			return err
+		}
+	}
+	return p.handOver(ctx, t, Batch[F]{p.s.Peer(), m.Urgency, t.facts, p.at})
+}
+
+// handOver gives Take those of the task's facts that are in b, as far as they are still new.
+func (p *pull[F]) handOver(ctx context.Context, t task[F], b Batch[F]) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		facts, late, expired := t.facts, p.late.Get(tx), env.Reached(tx, t.lease.Until())
+		facts, late, expired := b.Facts, p.late.Get(tx), env.Reached(tx, t.lease.Until())
 		if expired || late != t.late { // the holder of an expired lease may have taken ours
 			facts = p.fresh(tx, facts) // others may have been faster
 		}
@@ -42,7 +53,7 @@ func (p *pull[F]) take(ctx context.Context, m *MsgFacts) error {
 		if expired {
 			p.late.Set(tx, late+1)
 		}
-		return p.cfg.Take(tx, Batch[F]{p.s.Peer(), m.Urgency, facts, p.at})
+		return p.cfg.Take(tx, Batch[F]{b.Peer, b.Urgency, facts, b.At})
 	})
 }
 

@@ -140,6 +140,27 @@ func TestAMessageThatIsNoLongerWantedIsNeitherTakenNorRelayed(t *testing.T) {
 	})
 }
 
+// The messages arrive in one batch, which is larger than the room that Take waits for.
+func TestATakeThatWaitsForRoomGetsEveryMessage(t *testing.T) {
+	simulate(t, func(w *world) {
+		early, slot := w.words("fruit"), stm.NewVar("")
+		late := w.words("fruit", func(_ *words, c *topic.Config[string]) {
+			c.Take = func(tx *stm.Tx, m string) {
+				tx.Check(slot.Get(tx) == "")
+				slot.Set(tx, m)
+			}
+		})
+		w.publish(early, "apple", "pear", "plum")
+		w.node("early", nil, early)
+		w.node("late", []string{"early"}, late)
+		for _, m := range []string{"apple", "pear", "plum"} {
+			w.NoError(env.Sleep(w.ctx, 5*time.Second))
+			w.Equal(m, slot.Load(w.ctx))
+			slot.Store(w.ctx, "")
+		}
+	})
+}
+
 func TestABadMessageIsAViolationAndDoesNotSpread(t *testing.T) {
 	for message, unproven := range map[string]bool{"forged": false, strings.Repeat("x", 16): true} {
 		simulate(t, func(w *world) {
