@@ -115,6 +115,33 @@ steps:
 `, "--c.step", "100"))
 }
 
+// Equal transactions with one nonce would count as one. The second start of node0 finds the first start's
+// transactions in its pool, because the chain has no quorum.
+func TestSendGivesEachTransactionItsOwnNonce(t *testing.T) {
+	program := tallyLedger().Attach("a", func(ctx context.Context, s *registry.Scope, on attached) ([]mesh.Session, error) {
+		if err := env.Sleep(ctx, time.Second); err != nil || on.Name != "node0" { // until the others are down
+			return nil, err
+		}
+		for range 8 {
+			s.Go("send", func(ctx context.Context) error {
+				if _, err := on.Send(ctx, "add", spec.Args{"name": "x", "by": "1"}); err != nil {
+					panic(err)
+				}
+				return nil
+			})
+		}
+		return nil, nil
+	})
+	require.NoError(t, playTally(t, program, `steps:
+  - kill: [node1, node2]
+  - wait: 3s
+  - restart: node0
+  - wait: 3s
+  - restart: [node1, node2]
+  - expect: {query: tallies/x, value: {Sum: 16}}
+`))
+}
+
 func TestSendNamesItsMistakes(t *testing.T) {
 	var errs []error
 	program := tallyLedger().Attach("a", func(ctx context.Context, _ *registry.Scope, on attached) ([]mesh.Session, error) {
