@@ -41,7 +41,7 @@ func TestStoresThatCannotBeComparedAreNeverRefused(t *testing.T) {
 	}
 	type wrapper struct{ store.Store }
 	type discarding struct{}
-	for _, st := range []any{nil, (*store.Memory)(nil), hooked{}, wrapper{hooked{}}, discarding{}, new(discarding)} {
+	for _, st := range []any{nil, (*store.Memory)(nil), hooked{hook: func() {}}, wrapper{hooked{}}, discarding{}, new(discarding)} {
 		require.NoError(t, take(t, t.Context(), st, "a/"))
 		require.NoError(t, take(t, t.Context(), st, "a/"))
 	}
