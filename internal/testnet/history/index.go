@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -54,7 +55,7 @@ type Config struct {
 type Index struct {
 	cfg     Config
 	genesis cursor
-	view    *stm.Var[view]
+	view    thin.Var[view]
 }
 
 // view is what readers may rely on. Blocks enter it after they are written, and leave it before they are deleted.

@@ -69,9 +69,12 @@ type Host interface {
 // The attachment's data, routes and account depend on it. Each option becomes a flag --NAME.OPTION.
 //
 // Attach wraps l.Open, so set that first.
+//
+//go:noinline
 func (l Ledger[S, X]) Attach(
 	name string, start func(context.Context, *registry.Scope, Attached[S, X]) ([]mesh.Session, error), options ...Field,
 ) Ledger[S, X] {
+	// This method is not inlined, or each program would compile the closures below several times.
 	if l.Open == nil || start == nil {
 		panic("spec: Ledger.Attach needs a start function, and a ledger that has its Open")
 	}
@@ -79,14 +82,12 @@ func (l Ledger[S, X]) Attach(
 	l.Attachments = append(slices.Clip(l.Attachments), described)
 	l.Open = func(ctx context.Context, on Node) (node.Config[S, X], error) {
 		cfg, err := open(ctx, on)
-		host := cmp.Or[Host](on.Host, noHost{&described})
 		run := func(ctx context.Context, s *registry.Scope, n *node.Node[S, X], network p2p.Network) ([]mesh.Session, error) {
+			host, own, logger := described.surroundings(&on)
 			routes := http.NewServeMux()
 			sessions, err := start(ctx, s, Attached[S, X]{
-				Name: on.Name, Genesis: on.Genesis, Node: n, Network: network, Routes: routes, Key: on.Key,
-				Store:    store.Under(on.Store, "app/"+name+"/"),
-				Logger:   cmp.Or(on.Logger, slog.Default()).With("attachment", name),
-				Provided: host.Provide(name),
+				Name: on.Name, Genesis: on.Genesis, Node: n, Network: network, Key: on.Key,
+				Store: own, Logger: logger, Routes: routes, Provided: host.Provide(name),
 			})
 			if err != nil {
 				return nil, err
@@ -97,6 +98,15 @@ func (l Ledger[S, X]) Attach(
 		return cfg, err
 	}
 	return l
+}
+
+// surroundings returns the host, the store and the log of an attachment on a node. It is apart from the
+// generic Attach, so that programs do not compile it again.
+//
+//go:noinline
+func (a *Attachment) surroundings(on *Node) (Host, store.Store, *slog.Logger) {
+	logger := cmp.Or(on.Logger, slog.Default()).With("attachment", a.Name)
+	return cmp.Or[Host](on.Host, noHost{a}), store.Under(on.Store, "app/"+a.Name+"/"), logger
 }
 
 // noHost stands in for a Node.Host that is nil.
