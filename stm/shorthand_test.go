@@ -109,7 +109,7 @@ func sameRead(ctx context.Context) []namedCall {
 
 func TestShorthandsAllocateNoMoreThanQuery(t *testing.T) {
 	if testing.CoverMode() != "" || stm.RaceEnabled {
-		t.Skip("instrumented")
+		t.Skip("coverage and the race detector change the counts of allocations")
 	}
 	calls := sameRead(t.Context())
 	limit := testing.AllocsPerRun(100, calls[0].run)
