@@ -21,7 +21,6 @@ func (ap *approver) announceRemoval(ctx context.Context, c *parsedChange) (end f
 		stm.Commit(ctx, func(tx *stm.Tx) {
 			ap.removals.Set(tx, slices.DeleteFunc(slices.Clone(ap.removals.Get(tx)), func(other *parsedChange) bool { return other == c }))
 		})
-
 	}
 }
 

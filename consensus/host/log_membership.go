@@ -87,9 +87,8 @@ func (ms *logMembership) publish(tx *stm.Tx, id *roster.Identity) roster.Roster 
 }
 
 // publishNonces replaces the identity by one with the same roster.
-func (ms *logMembership) publishNonces(ctx context.Context, id *roster.Identity) error {
+func (ms *logMembership) publishNonces(ctx context.Context, id *roster.Identity) {
 	ms.identity.Store(ctx, id)
-	return nil
 }
 
 // farewell keeps the sessions with a removed member for a moment, so that it learns of its removal.

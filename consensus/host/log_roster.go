@@ -122,7 +122,8 @@ func (p *logPeers) changeIdentity(ctx context.Context, before, id *roster.Identi
 		return refusal
 	}
 	if id.Roster.Version == before.Roster.Version {
-		return p.membership.publishNonces(ctx, id)
+		p.membership.publishNonces(ctx, id)
+		return nil
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error { return p.publishIdentity(tx, id) })
 }

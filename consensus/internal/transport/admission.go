@@ -124,7 +124,6 @@ func (t *Transport) noteRefusal(ctx context.Context, peer p2p.PeerID, refused bo
 			t.refusers.Set(tx, slices.Delete(slices.Clone(peers), i, i+1))
 		}
 	})
-
 }
 
 // Refusers returns the connected peers that answer with [ErrRefused], among those that are configured or members.
