@@ -125,7 +125,8 @@ func (c *database[S]) AddBlock(ctx context.Context, b chain.Block) (*Added, erro
 		if known, err := c.known(tx, b); known != nil || err != nil {
 			return known, err
 		}
-		q, a, ok := c.queue.Get(tx).with(b, c.cfg.QueueMax, c.cfg.VolatileBytesMax/queueShare)
+		blocksMax, bytesMax := c.QueueLimits()
+		q, a, ok := c.queue.Get(tx).with(b, blocksMax, bytesMax)
 		if !ok {
 			return nil, stm.ErrRetry
 		}

@@ -11,6 +11,10 @@ func (c *Chain[S]) K() int { return c.db.K() }
 // VolatileMax returns Config.VolatileMax, or its default. No fork with more blocks can win.
 func (c *Chain[S]) VolatileMax() int { return c.db.VolatileMax() }
 
+// QueueLimits returns how many blocks, and how many bytes of them, may wait for the selection task
+// before AddBlock waits too. See Config.QueueMax.
+func (c *Chain[S]) QueueLimits() (blocks, bytes int) { return c.db.QueueLimits() }
+
 // CheckHeader returns the result of Config.CheckHeader, or nil if that is not set.
 func (c *Chain[S]) CheckHeader(h *chain.Header) error { return c.db.CheckHeader(h) }
 
@@ -28,6 +32,10 @@ func (c *Chain[S]) Selected(tx *stm.Tx) (chain.Fragment, S) {
 func (c *database[S]) K() int { return c.cfg.K }
 
 func (c *database[S]) VolatileMax() int { return c.cfg.VolatileMax }
+
+func (c *database[S]) QueueLimits() (blocks, bytes int) {
+	return c.cfg.QueueMax, c.cfg.VolatileBytesMax / queueShare
+}
 
 func (c *database[S]) CheckHeader(h *chain.Header) error {
 	if c.cfg.CheckHeader == nil {
