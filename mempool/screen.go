@@ -11,7 +11,7 @@ import (
 
 // Screen returns the entries that try accepts as one block, and those that it refuses even alone. Give the
 // latter to [Pool.Reject]. Without it, a rule that only Apply knows, such as an expiry or a limit per block,
-// would halt every producer. The entries are those of a block on state, as from [Snapshot.FitEntries].
+// would halt every producer. The entries are those of a block on state, as from [Backlog.FitEntries].
 //
 // try makes the block of some entries, and returns why Apply refuses it. It must also refuse a body over
 // chain.BodyBytesMax, as chain.NewBlock does. Screen calls it once if it accepts all entries. Otherwise it

@@ -19,13 +19,14 @@ var errOwnTask = errors.New("mempool: nothing can wait for the pool in Config.Tr
 // errUnreached is the doubt about a block of the pool's chain that is too old to compare with the selection.
 var errUnreached = fmt.Errorf("%w (the pool is over K blocks behind, perhaps on a lost fork)", ErrUnsure)
 
-// selectedContent returns what is pending on the selected tip, given the pool's own content.
-func (p *pool[S, X]) selectedContent(tx *stm.Tx, c *content[S, X]) *content[S, X] {
+// selectedContent returns what is pending on the selected tip, given the pool's own content. It may leave
+// out the rest once it has found enough.
+func (p *pool[S, X]) selectedContent(tx *stm.Tx, c *content[S, X], enough func(*preview[S, X]) bool) *content[S, X] {
 	f, state := p.cfg.Selection(tx)
 	if f.Tip() == c.tip {
 		return c
 	}
-	v, err := p.previewer(tx, target[S]{f, state}).until(isNeverEnough)
+	v, err := p.previewer(tx, target[S]{f, state}).until(enough)
 	if err != nil {
 		// The pool checks on the same state, so it either moves or stops. A stopped pool has only its own tip.
 		_ = p.awaitMove(tx)

@@ -55,6 +55,13 @@ func (w *world) agrees(tx *stm.Tx, p *testPool, ops []op) error {
 			return fmt.Errorf("%+v is in the snapshot: %w", e.X, err)
 		}
 	}
+	var produced []chain.Hash
+	for _, o := range w.produce(tx, p, chain.BodyBytesMax) {
+		produced = append(produced, o.id())
+	}
+	if has := p.HasPending(tx); !slices.Equal(produced, pending) || has != (s.Len > 0) {
+		return fmt.Errorf("the backlog gives %v, HasPending is %v, and the snapshot has %v", produced, has, pending)
+	}
 	for _, o := range ops {
 		own, st := p.Lagging().Status(tx, o.id()), statusOrWait(tx, p, o)
 		at, ran := onChain[o.id()]

@@ -41,38 +41,46 @@ func (p *pooled) extend(ctx context.Context, payments int) {
 	p.tip = block.Header.Tip()
 }
 
-// fill returns the payments of the next block, as soon as the view of the pool is at the chain's tip.
-func (p *pooled) fill(ctx context.Context, view *mempool.Pool[nonces, payment]) []payment {
+// fill returns the payments of the next block, as a producer does.
+func (p *pooled) fill(ctx context.Context) []mempool.Entry[payment] {
 	var state nonces
-	snapshot := must(stm.Query(ctx, func(tx *stm.Tx) mempool.Snapshot[nonces, payment] {
+	backlog := must(stm.Query(ctx, func(tx *stm.Tx) mempool.Backlog[nonces, payment] {
 		_, state = p.chain.Selected(tx)
-		snapshot := view.Snapshot(tx)
-		tx.Check(snapshot.Tip == p.tip)
-		return snapshot
+		tx.Check(p.pool.HasPending(tx))
+		return p.pool.Backlog(tx)
 	}))
-	return snapshot.Fit(p.tip, state, blockPayments*paymentBytes)
+	return backlog.FitEntries(p.tip, state, blockPayments*paymentBytes)
+}
+
+// awaitPool waits until the pool has moved to the chain's tip.
+func (p *pooled) awaitPool(ctx context.Context) {
+	check(stm.Await(ctx, func(tx *stm.Tx) bool { return p.pool.Lagging().Snapshot(tx).Tip == p.tip }))
 }
 
 // BenchmarkPool is the time from adding a block until the proposer has the payments of the next.
+// The baseline first waits until the pool has checked all pending payments again.
 func BenchmarkPool(b *testing.B) {
 	for _, pending := range []int{3000, 30_000} {
 		b.Run(fmt.Sprint("pending=", pending), func(b *testing.B) {
 			scoped(b, func(ctx context.Context, s *registry.Scope) {
 				p, offered := openPooled(ctx, b, s), 0
-				turn := func(view *mempool.Pool[nonces, payment]) cost {
+				turn := func(waitsForPool bool) cost {
 					for ; offered < int(p.tip.BlockNo)*blockPayments+pending; offered++ {
 						check(p.pool.Offer(ctx, rawPayment(offered)))
 					}
-					defer p.fill(ctx, p.pool.Lagging()) // so that the pool's work does not count in the next turn
+					defer p.awaitPool(ctx) // so that the pool's work does not count in the next turn
 					return measure(func() {
 						p.extend(ctx, blockPayments)
-						require.Len(b, p.fill(ctx, view), blockPayments)
+						if waitsForPool {
+							p.awaitPool(ctx)
+						}
+						require.Len(b, p.fill(ctx), blockPayments)
 					})
 				}
 				var t turns
 				for b.Loop() {
-					t.baseline = append(t.baseline, turn(p.pool.Lagging()))
-					t.ours = append(t.ours, turn(p.pool))
+					t.baseline = append(t.baseline, turn(true))
+					t.ours = append(t.ours, turn(false))
 				}
 				t.report(b, 1)
 			})
@@ -96,7 +104,7 @@ func BenchmarkReceipts(b *testing.B) {
 					submitNew()
 					p.extend(ctx, submits)
 				}
-				p.fill(ctx, p.pool.Lagging())
+				p.awaitPool(ctx)
 				alternate(b, submits, func() {
 					share(submits, clients, func(_, i int) {
 						_, err := p.pool.Submit(ctx, rawPayment(i))

@@ -87,7 +87,7 @@ func (r *typedRules[S, X]) encode(state any) iter.Seq[[]byte] {
 	return r.ledger.Encode(erase.To[S](state))
 }
 
-func (r *typedRules[S, X]) waiting(tx *stm.Tx) bool { return r.pool.Snapshot(tx).Len > 0 }
+func (r *typedRules[S, X]) waiting(tx *stm.Tx) bool { return r.pool.HasPending(tx) }
 
 func (r *typedRules[S, X]) pending(tx *stm.Tx) iter.Seq2[chain.Hash, []byte] {
 	snapshot := r.pool.Snapshot(tx)
@@ -105,12 +105,12 @@ func (r *typedRules[S, X]) offer(ctx context.Context, lane string, raw []byte) e
 }
 
 func (r *typedRules[S, X]) pick(ctx context.Context, parent position, bytesMax int, try trial) ([][]byte, error) {
-	snapshot, err := stm.Query(ctx, r.pool.Snapshot)
+	backlog, err := stm.Query(ctx, r.pool.Backlog)
 	if err != nil {
 		return nil, err
 	}
 	state := erase.To[S](parent.state)
-	entries := snapshot.FitEntries(parent.tip, state, bytesMax)
+	entries := backlog.FitEntries(parent.tip, state, bytesMax)
 	if try == nil {
 		return raws(entries), nil
 	}
