@@ -66,7 +66,7 @@ func TestPeersLeaveRoomInTheQueueForOurOwnBlock(t *testing.T) {
 		"few bytes":     {VolatileBytesMax: 64 << 10},
 	} {
 		withFirstSync(t, func(f *firstSync) {
-			config.K, config.Ledger = 1000, refusing{}
+			config.K, config.Ledger = 800, refusing{} // the wait for latecomers lets the headers arrive, so the ranges are long
 			f.reopen(time.Hour, config)
 			theirs := f.chain(strings.Repeat(".", 200), 900, 1)
 			for _, peer := range []p2p.PeerID{"a", "b", "c"} {
@@ -115,7 +115,7 @@ func (apply applying) Apply(_ int, b chain.Block) (int, error) { return 0, apply
 // A rival that is ignored would let the stray's chain be fetched, and its producers go on.
 func TestRivalOwesNothingWhileOurLedgerExecutesItsBlocks(t *testing.T) {
 	withFirstSync(t, func(f *firstSync) {
-		slow := applying(func(chain.Block) error { return env.Sleep(f.ctx, 2*time.Second) })
+		slow := applying(func(chain.Block) error { return env.Sleep(f.ctx, 5*time.Second) })
 		f.reopen(0, chainsel.Config[int]{K: syncK, Ledger: slow})
 		best := f.chain("best", 200, 1)
 		f.fill(f.ours, "ours", syncK-1, 1)
