@@ -165,5 +165,8 @@ func TestComparisonsGrowInProportionToTheDialledPeers(t *testing.T) {
 		t.Logf("%d peers take %d comparisons", peers, count)
 		return count
 	}
-	assert.Less(t, comparisons(12), 5*comparisons(3))
+	const perPeerMax = 150 // one and a half for each of its headers
+	for _, peers := range []int{3, 12} {
+		assert.Less(t, comparisons(peers), peers*perPeerMax)
+	}
 }
