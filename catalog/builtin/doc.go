@@ -12,6 +12,7 @@
 //
 // Importing this package links every protocol. A program that needs one protocol calls catalog.Of instead.
 //
-// The entries have no Check, which would link the model checker and the simulator into every node.
+// An entry's Check only fails with [errors.ErrUnsupported], because a real check would link the model checker
+// and the simulator into every node.
 // examples/assure verifies these protocols. So does assure.Of(jolteon.Spec()).Check in a program of your own.
 package builtin
