@@ -6,10 +6,10 @@
 // An emptied store looks like a first start, and an older copy looks like a restart. A [Guard] tells
 // them apart by a counter, the generation, that it keeps both in the store and in a file outside it.
 //
-// node.Start runs a guard for a validator on a Pebble store, and so do service.NewNode, abci.New, and
-// embedded.Start with a Config.Store. For a store in DIR, each key has a generation file in the directory
-// DIR.generation. Move that directory along with the store, but never put an older copy of it back. Delete
-// it to begin a new network on an emptied store.
+// node.Start runs a guard for a validator on a Pebble store, and so do bftchain.Open, service.NewNode,
+// abci.New, and embedded.Start with a Config.Store. For a store in DIR, each key has a generation file in the
+// directory DIR.generation. Move that directory along with the store, but never put an older copy of it back.
+// Delete it to begin a new network on an emptied store.
 //
 // If DIR's parent is read-only at the first start, that directory is DIR/.generation. A node that cannot
 // write its file does not start, so move DIR.generation to that place before you make the parent read-only.
