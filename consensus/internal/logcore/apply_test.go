@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/registry/registrytest"
@@ -32,7 +33,7 @@ func TestBusyLeaderGroupsRequests(t *testing.T) {
 		clock := env.ClockOf(ctx)
 		for range requests {
 			submitted := clock.Now()
-			_, err := a.Submit(ctx, 1, func(uint64) any {
+			_, err := a.Submit(ctx, nil, 1, func(uint64) any {
 				waits = append(waits, clock.Now().Sub(submitted))
 				groups[clock.Now()]++
 				return nil
@@ -55,4 +56,35 @@ func TestBusyLeaderGroupsRequests(t *testing.T) {
 	for _, wait := range waits {
 		require.LessOrEqual(t, wait, groupWaitMax)
 	}
+}
+
+// groupingApp commits after every third entry, and notes which index the Core has shown before each.
+type groupingApp struct {
+	core  *Core
+	open  bool
+	shown []uint64
+}
+
+func (g *groupingApp) Apply(ctx context.Context, index uint64, _ replog.Entry) (any, error) {
+	g.shown = append(g.shown, g.core.Applied.Load(ctx))
+	g.open = index%3 != 0
+	return nil, nil
+}
+
+func (*groupingApp) Applied(context.Context, uint64) error { return nil }
+func (*groupingApp) Handle(context.Context, any) error     { return nil }
+func (g *groupingApp) Uncommitted() bool                   { return g.open }
+
+func (g *groupingApp) CommitGroup(context.Context) error {
+	g.open = false
+	return nil
+}
+
+func TestCommittedGroupDoesNotWaitForTheBacklog(t *testing.T) {
+	app := new(groupingApp)
+	app.core = New(Config{Commits: app})
+	a := &applier{Core: app.core, app: app}
+	require.NoError(t, a.apply(t.Context(), replog.Committed{First: 1, Entries: make([]replog.Entry, 4)}))
+	require.NoError(t, a.apply(t.Context(), replog.Committed{First: 5, Entries: make([]replog.Entry, 4)}))
+	require.Equal(t, []uint64{0, 0, 0, 3, 3, 3, 6, 6}, app.shown)
 }

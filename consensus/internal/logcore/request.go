@@ -28,7 +28,12 @@ type outcome struct {
 }
 
 func newRequest(body func(id uint64) any, bytes int) *Request {
-	return &Request{body: body, bytes: bytes, outcome: stm.NewVar(outcome{})}
+	both := new(struct { // in one allocation
+		request Request
+		outcome stm.Var[outcome]
+	})
+	both.request = Request{body: body, bytes: bytes, outcome: &both.outcome}
+	return &both.request
 }
 
 // Done reports whether the request has been answered.
@@ -49,10 +54,16 @@ func leadershipLost() error {
 }
 
 // Submit queues the request that body makes of an ID. bytes is the size of its command, if any.
-func (c *Core) Submit(ctx context.Context, bytes int, body func(id uint64) any) (*Request, error) {
+// An error of check, which may be nil, declines the request.
+func (c *Core) Submit(ctx context.Context, check func(*stm.Tx) error, bytes int, body func(id uint64) any) (*Request, error) {
 	const slotBytes = queuedBytesMax / requestsMax
 	r, canceled := newRequest(body, bytes), ctx.Err() != nil
 	return r, stm.Do(ctx, func(tx *stm.Tx) error {
+		if check != nil {
+			if err := check(tx); err != nil {
+				return err
+			}
+		}
 		if err := c.admit(tx, canceled); err != nil {
 			return err
 		}
@@ -111,7 +122,7 @@ func (c *Core) Wait(ctx context.Context, r *Request) (any, error) {
 
 // Ask is Submit and Wait.
 func (c *Core) Ask(ctx context.Context, bytes int, body func(id uint64) any) (any, error) {
-	r, err := c.Submit(ctx, bytes, body)
+	r, err := c.Submit(ctx, nil, bytes, body)
 	if err != nil {
 		return nil, err
 	}
