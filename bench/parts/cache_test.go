@@ -6,10 +6,12 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/expirable"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sync/cache"
@@ -27,6 +29,7 @@ func BenchmarkCache(b *testing.B) {
 				scoped(b, func(ctx context.Context, s *registry.Scope) {
 					ours := cache.New[int](ctx, s, cache.Config[int]{Capacity: capacity, TTL: time.Hour})
 					lru := expirable.NewLRU[int, int](capacity, nil, time.Hour)
+					var loads singleflight.Group
 
 					// turn fills a cache, and returns a function that asks it for keys.
 					turn := func(get func(key int)) func() {
@@ -48,9 +51,14 @@ func BenchmarkCache(b *testing.B) {
 					alternate(b, gets, turn(func(key int) {
 						must(ours.Get(ctx, key, func(context.Context) (int, error) { return key, nil }))
 					}), turn(func(key int) {
-						if _, found := lru.Get(key); !found {
-							lru.Add(key, key)
+						if _, found := lru.Get(key); found {
+							return
 						}
+						_, err, _ := loads.Do(strconv.Itoa(key), func() (any, error) {
+							lru.Add(key, key)
+							return key, nil
+						})
+						check(err)
 					}))
 				})
 			})

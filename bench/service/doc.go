@@ -7,7 +7,8 @@
 //	go test -run '^$' -bench . -benchtime 1x .
 //
 // The benchmarks start and stop all servers, and skip those that are not on the PATH. They need Linux,
-// and a temporary directory on a real disk with 8 GB free.
+// and a temporary directory on a real disk with 8 GB free. ZooKeeper runs under load for 75 s
+// (-jvm-warmup) before it is measured, so that the JVM has compiled it.
 //
 // BenchmarkWrites has closed-loop clients at the leader. hashicorp/raft, with its TCP transport, bolt
 // store and log cache, has no client protocol: its clients run in the leader's process, and so do

@@ -20,7 +20,8 @@ import (
 
 const zooKeeperJar = "/usr/share/java/zookeeper.jar"
 
-var warmUp = flag.Duration("jvm-warmup", 20*time.Second, "how long ZooKeeper runs under load before it is measured")
+// On two cores, the JVM's compiler needs over a minute. Until then, ZooKeeper is slower than it is in use.
+var warmUp = flag.Duration("jvm-warmup", 75*time.Second, "how long ZooKeeper runs under load before it is measured")
 
 func startZooKeeper(b *testing.B) (c cluster) {
 	if _, err := os.Stat(zooKeeperJar); err != nil {
