@@ -283,14 +283,14 @@ type rumour struct {
 	arrivals chan int // by node
 }
 
-func gossipsub(ctx context.Context, s *registry.Scope) (*rumour, error) {
+func gossipsub(ctx context.Context, s *registry.Scope, options ...pubsub.Option) (*rumour, error) {
 	c, err := connect(ctx, s, facts.Protocol().ID())
 	if err != nil {
 		return nil, err
 	}
 	r := &rumour{arrivals: make(chan int, 1<<16)}
 	for i, h := range c.hosts {
-		ps, err := pubsub.NewGossipSub(ctx, h, pubsub.WithMessageSignaturePolicy(pubsub.StrictSign))
+		ps, err := pubsub.NewGossipSub(ctx, h, options...)
 		if err != nil {
 			return nil, err
 		}
@@ -347,7 +347,7 @@ func both(b *testing.B, f func(ctx context.Context, mine func(...chain.Block) er
 	ctx, cancel := env.WithCancel(context.Background())
 	defer cancel()
 	err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		theirs, err := gossipsub(ctx, s)
+		theirs, err := gossipsub(ctx, s, pubsub.WithMessageSignaturePolicy(pubsub.StrictSign))
 		if err != nil {
 			return err
 		}

@@ -7,5 +7,7 @@
 // CometBFT is tuned: no pause between blocks and none that are empty, gossip that looks for work every 2 ms, connections without a limit, pebble, an application in
 // memory. Both take transactions into their pools in memory, spread over the validators, and gossip them.
 //
+// BenchmarkModules runs the same load on validators of consensus/bftchain, beside those of package node.
+//
 // docs/performance.md has the results.
 package cometbft

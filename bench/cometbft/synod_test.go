@@ -19,18 +19,40 @@ import (
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/store/pebble"
 )
 
-// ours is nodes of package node, ordered by Tendermint.
+// ours is Synod's validators, ordered by Tendermint.
 type ours struct {
-	nodes []*node.Node[pairs, pair]
+	open  opener
+	nodes []validator
 	done  chan int
 	end   func()
 }
 
-func startOurs(b *testing.B) network {
-	o := &ours{nodes: make([]*node.Node[pairs, pair], validators), done: make(chan int, 10_000)}
+// validator is a running node.
+type validator struct {
+	address string
+	offer   func(ctx context.Context, raw []byte) error
+	state   func(tx *stm.Tx) pairs
+}
+
+// setup is what a validator starts from.
+type setup struct {
+	genesis chain.Genesis
+	key     sign.PrivateKey
+	store   store.Store
+	host    host.Host
+	dial    []string
+}
+
+type opener func(ctx context.Context, s *registry.Scope, c setup) (validator, error)
+
+func startOurs(b *testing.B) network { return startWith(b, openNode) }
+
+func startWith(b *testing.B, open opener) network {
+	o := &ours{open: open, done: make(chan int, 10_000)}
 	ctx, cancel := context.WithCancel(context.Background())
 	ready, ended := make(chan struct{}), make(chan error, 1)
 	go func() {
@@ -62,29 +84,41 @@ func (o *ours) run(ctx context.Context, s *registry.Scope, dir string, ready cha
 		if err != nil {
 			return err
 		}
-		cfg := node.Config[pairs, pair]{Genesis: g, K: 100, Ledger: ledger{}, Initial: newPairs(), Store: st, Peers: peers.NewLedger(peers.Config{}), Dial: dial}
-		if cfg.Engine, err = hosted.New(tendermint.Protocol(), hosted.Config{Genesis: g, Key: keyOf(i), Store: st, Idle: time.Minute}); err != nil {
-			return err
-		}
 		h, err := registry.Acquire(s, "host", func(context.Context) (host.Host, error) {
 			return libp2p.NewHost(libp2p.HostConfig{Key: ed25519.NewKeyFromSeed(append(make([]byte, 31), byte(i+100))), Transport: libp2p.TCP})
 		}, func(_ context.Context, h host.Host) error { return h.Close() })
 		if err != nil {
 			return err
 		}
-		network, err := libp2p.Bind(s, h.Value(), libp2p.Config{Protocols: cfg.Engine.Protocols()})
+		v, err := o.open(ctx, s, setup{g, keyOf(i), st, h.Value(), dial})
 		if err != nil {
 			return err
 		}
-		cfg.Network = network
-		if o.nodes[i], err = node.Start(ctx, s, cfg); err != nil {
-			return err
-		}
-		dial = append(dial, network.Addrs()[0])
+		o.nodes, dial = append(o.nodes, v), append(dial, v.address)
 	}
 	s.Go("count", o.count)
 	close(ready)
 	return nil
+}
+
+// openNode starts a validator of package node.
+func openNode(ctx context.Context, s *registry.Scope, c setup) (validator, error) {
+	engine, err := hosted.New(tendermint.Protocol(), hosted.Config{Genesis: c.genesis, Key: c.key, Store: c.store, Idle: time.Minute})
+	if err != nil {
+		return validator{}, err
+	}
+	network, err := libp2p.Bind(s, c.host, libp2p.Config{Protocols: engine.Protocols()})
+	if err != nil {
+		return validator{}, err
+	}
+	n, err := node.Start(ctx, s, node.Config[pairs, pair]{
+		Genesis: c.genesis, K: 100, Ledger: ledger{}, Initial: newPairs(), Store: c.store,
+		Peers: peers.NewLedger(peers.Config{}), Dial: c.dial, Engine: engine, Network: network,
+	})
+	if err != nil {
+		return validator{}, err
+	}
+	return validator{network.Addrs()[0], n.Pool().Offer, func(tx *stm.Tx) pairs { return n.Selection(tx).State }}, nil
 }
 
 func keyOf(i int) sign.PrivateKey { return sign.KeyFromSeed([32]byte{byte(i + 1)}) }
@@ -93,7 +127,7 @@ func keyOf(i int) sign.PrivateKey { return sign.KeyFromSeed([32]byte{byte(i + 1)
 func (o *ours) count(ctx context.Context) error {
 	for was := 0; ; {
 		n, err := stm.Query(ctx, func(tx *stm.Tx) int {
-			n := o.nodes[0].Selection(tx).State.Len()
+			n := o.nodes[0].state(tx).Len()
 			tx.Check(n > was)
 			return n
 		})
@@ -106,7 +140,7 @@ func (o *ours) count(ctx context.Context) error {
 }
 
 func (o *ours) submit(ctx context.Context, to int, raw []byte) error {
-	return o.nodes[to].Pool().Offer(ctx, raw) // in memory, as CheckTx has it
+	return o.nodes[to].offer(ctx, raw) // in memory, as CheckTx has it
 }
 
 func (o *ours) stop() { o.end() }

@@ -6,8 +6,10 @@
 // is the median of the turns' ratios, and "x-cpu" the same for the process's CPU time. A ratio above 1 means
 // that Synod is slower. The benchmarks need Unix.
 //
-//   - Cache is sync/cache beside hashicorp's expirable LRU. The loads cost nothing. The LRU neither shares a
-//     load among callers nor lets it outlive them.
+//   - Cache is sync/cache beside hashicorp's expirable LRU with x/sync/singleflight, so both share a load
+//     among callers. The loads cost nothing. Only sync/cache lets a caller leave while its load goes on.
+//   - Views is a kvledger.View beside the table queries that give a client the same, on a state in memory and
+//     without HTTP. The rows named "proven" make the proof and verify it.
 //   - Each is pipeline.Each beside errgroup with SetLimit.
 //   - Endpoint is request.Endpoint beside an echo on bare libp2p streams, one for each caller, over TCP.
 //   - Tree is package state on Pebble beside cosmos/iavl on LevelDB, with the SDK's default cache and its

@@ -21,20 +21,23 @@ const paymentsPerBlock = 200
 
 func address(account int) string { return chain.HashOf(fmt.Append(nil, account)).String() }
 
-// addPayments adds payments among so many accounts, with the events of package bank. Only the index keeps them.
+// paymentsOf returns a block's payments among so many accounts, with the events of package bank.
+func paymentsOf(block, accounts int) (entries []Entry) {
+	for i := block * paymentsPerBlock; i < (block+1)*paymentsPerBlock; i++ {
+		from, to := address(i%accounts), address((7*i+3)%accounts)
+		e := entry("send", from, "transfer", from, "fees", "1")
+		e.Tx = chain.HashOf(fmt.Append(nil, "payment", i))
+		e.Receipt.Events = append(e.Receipt.Events, api.NewEvent("transfer", []string{from, to, fmt.Sprint(i % 1000)}))
+		entries = append(entries, e)
+	}
+	return entries
+}
+
+// addPayments adds blocks of payments. Only the index keeps them.
 func (s *site) addPayments(count, accounts int) {
 	for range count / paymentsPerBlock {
 		block := len(s.headers)
-		s.final.Store(s.Context(), s.propose(func() (entries []Entry) {
-			for i := block * paymentsPerBlock; i < (block+1)*paymentsPerBlock; i++ {
-				from, to := address(i%accounts), address((7*i+3)%accounts)
-				e := entry("send", from, "transfer", from, "fees", "1")
-				e.Tx = chain.HashOf(fmt.Append(nil, "payment", i))
-				e.Receipt.Events = append(e.Receipt.Events, api.NewEvent("transfer", []string{from, to, fmt.Sprint(i % 1000)}))
-				entries = append(entries, e)
-			}
-			return entries
-		}))
+		s.final.Store(s.Context(), s.propose(func() []Entry { return paymentsOf(block, accounts) }))
 	}
 	s.catchUp()
 }
