@@ -62,7 +62,7 @@ func TestCompany(t *testing.T) {
 	require.LessOrEqual(t, rounds, 8)
 	rounds, err = trickle(func(p *pool) Source { return p })
 	require.NoError(t, err)
-	require.Greater(t, rounds, 50, "urgent ones wait for nobody")
+	require.Greater(t, rounds, 50, "urgent ones do not wait for the rest to end")
 	rounds, err = trickle(func(p *pool) Source { return calm{p, func(ticket uint64) bool { return ticket < 50 }, never} })
 	require.NoError(t, err)
 	require.Greater(t, rounds, 25, "one urgent one takes those before it along")

@@ -20,8 +20,11 @@
 // then at intervals that double up to a minute. New transactions have priority over repeated ones.
 //
 // After an answer with few ids the server rests, for up to half a second, before it announces what others may have told the peer of as well; for up to two while
-// the peer asks for nothing of that. What is urgent ([Source].Urgent: a local client's transactions, say) goes out at once, and takes the rest along. So a busy
-// network costs a peer two or three rounds a second at most, not one for each transaction, and what comes after a quiet time waits for nothing.
+// the peer asks for nothing of that. What is urgent ([Source].Urgent: a local client's transactions, say) ends that rest, and takes the others along.
+// What comes after a quiet time waits for nothing.
+//
+// A steady stream of urgent transactions is announced in groups, so each may wait up to 40 ms. The first
+// eight answers after a quiet time do not wait. Nor does a transaction whose predecessor has left the source.
 //
 // With a [RelaySource] the announcements of a transaction do not grow with the number of peers. A route is
 // the way from the peer that brought a transaction to the peer of a session. While that peer asks for fewer than

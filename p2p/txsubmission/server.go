@@ -18,7 +18,7 @@ type Source interface {
 	// After is the first transaction with a greater ticket than the one given, 0 at first; the transaction that sees none can Retry. One of
 	// no bytes is passed over: the peer has it.
 	After(tx *stm.Tx, ticket uint64) (next uint64, id chain.Hash, bytes int, ok bool)
-	// Urgent reports whether one after that ticket is to be announced at once, because the peer may hear of it from nobody else. Others may wait for company.
+	// Urgent reports whether one after that ticket is to be announced soon, because the peer may hear of it from nobody else. Others may wait for company.
 	Urgent(tx *stm.Tx, ticket uint64) bool
 	// Bytes is the transaction itself, as long as it is there.
 	Bytes(tx *stm.Tx, id chain.Hash) ([]byte, bool)
@@ -64,6 +64,7 @@ type server struct {
 	ticket      uint64        // of the last one announced or passed over
 	rest        time.Duration // after an answer with few ids
 	rested      time.Time     // before this only urgent ones are announced to who waits
+	pace        urgentPace
 	repeat      repeater
 	routes      routes
 	outstanding []announcement // announced and not acknowledged, oldest first; at most the window
@@ -102,6 +103,9 @@ func (s *server) awaited(ctx context.Context, m *responderIdleAwaitIDs) (idle re
 		reply, now := s.announce(ctx, b), env.Now(ctx)
 		if len(b.ids) > 0 {
 			s.rested = now.Add(s.rest * time.Duration(windowMin-len(b.ids)) / windowMin)
+			if b.urgent {
+				s.pace.announced(now, b.ids[len(b.ids)-1].ID)
+			}
 			return m.Next.ReplyIDs(reply)
 		}
 		if b.heldBack && now.Before(s.repeat.turn) { // or each transaction would wake every session
@@ -112,13 +116,19 @@ func (s *server) awaited(ctx context.Context, m *responderIdleAwaitIDs) (idle re
 
 // ready is what to announce to who waits.
 func (s *server) ready(tx *stm.Tx, most int) (*batch, error) {
-	if !env.Reached(tx, s.rested) && !s.src.Urgent(tx, s.ticket) { // first: nothing else that comes meanwhile wakes it
+	if !env.Reached(tx, s.rested) && !s.mustHurry(tx) { // first: nothing else that comes meanwhile wakes it
 		return nil, stm.ErrRetry
 	}
 	if b := s.next(tx, most); b.ticket != s.ticket || b.repeat != s.repeat {
 		return b, nil
 	}
 	return nil, stm.ErrRetry
+}
+
+// mustHurry reports whether an urgent transaction ends the rest. It asks the pace first, so that the
+// transactions which arrive meanwhile do not wake the session.
+func (s *server) mustHurry(tx *stm.Tx) bool {
+	return s.pace.allows(tx, s.src) && s.src.Urgent(tx, s.ticket)
 }
 
 // requested announces what there is now.
