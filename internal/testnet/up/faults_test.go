@@ -1,9 +1,9 @@
 package up
 
 import (
-	"io"
+	"context"
 	"net/http"
-	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,50 +40,47 @@ func TestPlantedFaults(t *testing.T) {
 	}
 }
 
+// dropping is a node that answers each transfer with one verdict, and keeps none.
+type dropping struct {
+	cluster.Handle
+	verdict error
+}
+
+func (d dropping) Submit(_ context.Context, raw []byte) (chain.Hash, error) {
+	return chain.HashOf(raw), d.verdict
+}
+
+// loadDropping simulates two nodes under load, of which some drop their transfers.
+func loadDropping(t *testing.T, verdict error, nodes ...int) (summary, error) {
+	return planted(t, Options{Nodes: 2, Until: 10, Load: 100, Simulate: true, Runs: 1, plant: plant{launch: func(l *cluster.Launch) {
+		announce := l.Up
+		if slices.Contains(nodes, l.Index) {
+			l.Up = func(ctx context.Context, in cluster.Instance) error {
+				in.Handle = dropping{in.Handle, verdict}
+				return announce(ctx, in)
+			}
+		}
+	}}})
+}
+
 // TestPlantedLoss: a node that promises to keep transfers and does not is found out.
 func TestPlantedLoss(t *testing.T) {
-	t.Parallel()
-	liar := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPost {
-			_, _ = io.Copy(io.Discard, r.Body)
-			w.WriteHeader(http.StatusAccepted)
-		}
-		_, _ = io.WriteString(w, "{}")
-	}))
-	defer liar.Close()
-	lie := func(nodes ...int) plant {
-		return plant{urls: func(all []string) {
-			for _, i := range nodes {
-				all[i] = liar.URL
-			}
-		}}
-	}
-	few := limits{settle: 50 * time.Millisecond}
-	s, err := planted(t, Options{Nodes: 2, Until: 40, Load: 100, limits: few, plant: lie(1)})
+	s, err := loadDropping(t, nil, 1)
 	require.Error(t, err)
 	require.Regexp(t, `(^|; )\d+ accepted transfers are neither on the common chain nor in a mempool: [0-9a-f]{8}, accepted by node1 in slot \d+`, err.Error())
 	require.NotContains(t, err.Error(), "no transfer came onto the chain")
 	require.Positive(t, s.TxsOnChain)
 	require.Greater(t, s.TxsAccepted, s.TxsOnChain+s.TxsPending)
 
-	s, err = planted(t, Options{Nodes: 2, Until: 40, Load: 100, limits: few, plant: lie(0, 1)})
+	s, err = loadDropping(t, nil, 0, 1)
 	require.ErrorContains(t, err, "no transfer came onto the chain under --load 100, though")
 	require.Zero(t, s.TxsOnChain)
 }
 
 // TestPlantedRefusal: a load of which nothing is accepted shows nothing, and says why.
 func TestPlantedRefusal(t *testing.T) {
-	t.Parallel()
-	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPost {
-			w.WriteHeader(http.StatusBadRequest)
-		}
-		_, _ = io.WriteString(w, `{"error":"not today"}`)
-	}))
-	defer refusing.Close()
-	s, err := planted(t, Options{Nodes: 1, Until: 20, Load: 100, limits: limits{settle: 50 * time.Millisecond},
-		plant: plant{urls: func(all []string) { all[0] = refusing.URL }}})
-	require.EqualError(t, err, "no transfer was accepted under --load 100 (not today (HTTP 400))")
+	s, err := loadDropping(t, &api.StatusError{Status: http.StatusBadRequest, Reason: "not today"}, 0, 1)
+	require.EqualError(t, err, "no transfer was accepted under --load 100 (not today (HTTP 400)) (repeat with --simulate --seed 0)")
 	require.Zero(t, s.TxsAccepted)
 	require.Positive(t, s.TxsRefused)
 }

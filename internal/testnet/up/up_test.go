@@ -19,7 +19,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-func lastLine(s string) string { return s[strings.LastIndex(strings.TrimSpace(s), "\n")+1:] }
+func lastLine(s string) string { return s[strings.LastIndex(strings.TrimRight(s, "\n"), "\n")+1:] }
 
 func given(o Options) Options {
 	o.Explicit = func(name string) bool { return name == "base-port" }
