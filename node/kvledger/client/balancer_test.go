@@ -2,20 +2,27 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
-	"github.com/synodkit/synod/internal/testnet/replica"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger/client"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/store"
 )
 
@@ -68,37 +75,67 @@ func TestNonceOfALaggingNode(t *testing.T) {
 	}
 }
 
+// startNetwork runs validators on a network in memory, and returns the routes that a wallet needs of each.
+func startNetwork(ctx context.Context, t *testing.T, s *registry.Scope, protocol string, size int) (nodes []http.Handler) {
+	a := must(app.New(giftApp().Spec()))
+	h := must(home.New(a.Params(home.Params{Nodes: size, Slot: 200 * time.Millisecond, Start: time.Now()}, nil)))
+	network := simnet.New(simnet.Config{Latency: 30 * time.Millisecond})
+	var earlier []string
+	for i, keys := range h.Nodes {
+		name := home.NodeName(i)
+		n, err := a.Start(ctx, s, app.Config{
+			Name: name, Genesis: h.Genesis, Key: keys.Leader, HostKey: keys.Host, Consensus: protocol, Store: store.NewMemory(), Tuning: home.Tuning{Depth: 10},
+		}, func(app.Transport) (node.Network, error) {
+			return network.Join(ctx, p2p.PeerID(name), simnet.NodeConfig{})
+		}, app.Links{Dial: earlier})
+		require.NoError(t, err)
+		earlier = append(earlier, name)
+		ledger := api.JSON("GET /ledger", "", func(r *http.Request) (app.Ledger, error) { return n.Ledger(r.Context()) })
+		query := api.JSON("GET /query/{key...}", "", func(r *http.Request) (api.Value, error) { return n.Query(r.Context(), r.PathValue("key")) })
+		nodes = append(nodes, api.NewHandler(n, api.Extra{Metrics: http.NotFoundHandler(), Routes: []api.Route{ledger, query}}))
+	}
+	return nodes
+}
+
+// clientInMemory returns a client of a handler that needs no socket, so that virtual time can pass.
+func clientInMemory(t *testing.T, h http.Handler) *client.Client {
+	c := must(client.New("http://node.example"))
+	c.UseTransport(httptest.NewTestServer(t, h).Client().Transport)
+	return c
+}
+
 func TestWalletsWithOneKeyBehindABalancer(t *testing.T) {
-	const nodes, wallets, rounds = 3, 2, 3
 	for _, protocol := range []string{"tendermint", "leaderschedule"} {
 		t.Run(protocol, func(t *testing.T) {
-			t.Parallel()
-			a := must(app.New(giftApp().Spec()))
-			h := must(home.New(a.Params(home.Params{Nodes: nodes, Slot: 40 * time.Millisecond, Start: time.Now()}, nil)))
-			var s *site
-			var addresses []string
-			var backends []http.Handler
-			for i, keys := range h.Nodes {
-				s = &site{T: t, app: giftApp(), dial: addresses, config: replica.Config{
-					App: a, Name: home.NodeName(i), Genesis: h.Genesis, Keys: keys, Consensus: protocol, Public: true, Tuning: home.Tuning{Depth: 30},
-				}}
-				s.start()
-				addresses = append(addresses, s.replica.Load().Address())
-				backends = append(backends, s.proxy())
-			}
-			var turn atomic.Int32
-			var senders sync.WaitGroup
-			for range wallets {
-				c := s.client(func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
-					backends[turn.Add(1)%nodes].ServeHTTP(w, r)
-				})
-				for range rounds {
-					senders.Go(func() { s.pay(c, one("bob")) })
-				}
-			}
-			senders.Wait()
-			s.pay(s.client(nil), one("carol")) // this node then has all earlier payments
-			require.EqualValues(t, wallets*rounds, s.total("bob"))
+			synctest.Test(t, func(t *testing.T) {
+				over := errors.New("the test is over")
+				require.ErrorIs(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+					payThroughABalancer(t, startNetwork(ctx, t, s, protocol, 3))
+					return over
+				}), over)
+			})
 		})
 	}
+}
+
+func payThroughABalancer(t *testing.T, nodes []http.Handler) {
+	const wallets, rounds = 2, 3
+	s := &site{T: t, app: giftApp()}
+	var turn atomic.Int32
+	balancer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		nodes[int(turn.Add(1))%len(nodes)].ServeHTTP(w, r)
+	})
+	var senders sync.WaitGroup
+	for range wallets {
+		c := clientInMemory(t, balancer)
+		for range rounds {
+			senders.Go(func() { s.pay(c, one("bob")) })
+		}
+	}
+	senders.Wait()
+	direct := clientInMemory(t, nodes[0])
+	s.pay(direct, one("carol")) // this node then has all earlier payments
+	total, _, err := client.Get(t.Context(), direct, received, "bob")
+	require.NoError(t, err)
+	require.EqualValues(t, wallets*rounds, total)
 }

@@ -116,7 +116,6 @@ type site struct {
 	app     kvledger.App[gift]
 	config  replica.Config
 	replica atomic.Pointer[replica.Replica]
-	dial    []string
 	stop    func()
 }
 
@@ -144,7 +143,7 @@ func (s *site) start() {
 		_ = registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
 			r, err := replica.Listen(ctx, scope, s.config)
 			if err == nil {
-				err = r.Start(ctx, s.dial)
+				err = r.Start(ctx, nil)
 				s.replica.Store(r)
 			}
 			started <- err
