@@ -75,6 +75,31 @@ func TestEndlessViewLeavesRoom(t *testing.T) {
 	})
 }
 
+func TestCallsOnOnePortDoNotQueueBeforeThoseOfAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		finish := make(chan struct{})
+		defer close(finish)
+		call := func(port http.Handler) {
+			clients.Go(func() { port.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/query/@costly", nil)) })
+		}
+		views := NewViews([]View{{Name: "costly"}})
+		public := withViews(views, func(string) { <-finish })
+		for range viewCallsMax {
+			call(public)
+		}
+		synctest.Wait()
+
+		var served atomic.Bool
+		call(withViews(views, func(string) { served.Store(true) }))
+		synctest.Wait()
+		finish <- struct{}{}
+		synctest.Wait()
+		require.True(t, served.Load(), "the other port gets the first turn that ends")
+	})
+}
+
 func TestOpenAPIDescribesViews(t *testing.T) {
 	views := NewViews([]View{{Name: "tree", Args: reflect.TypeFor[struct{ Depth uint64 }](), Answer: reflect.TypeFor[viewTree]()}})
 	w := httptest.NewRecorder()
