@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/unprivileged"
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
@@ -121,9 +122,7 @@ func TestOnlyAMissingKindOfSyncIsIgnored(t *testing.T) {
 
 // Whoever records a key, a vote or a payment must learn that a power loss could undo it.
 func TestOnlyAStreamSucceedsInADirectoryThatCannotBeSynced(t *testing.T) {
-	if os.Geteuid() <= 0 {
-		t.Skip("root may read every directory, and Windows syncs none")
-	}
+	unprivileged.Enter(t)
 	dir := t.TempDir()
 	require.NoError(t, os.Chmod(dir, 0o300))
 	defer os.Chmod(dir, 0o700)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/internal/unprivileged"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/registry"
@@ -154,9 +155,7 @@ func TestAFullNodeWarnsOfAnUnwritableGenerationFile(t *testing.T) {
 }
 
 func TestAFullNodeWarnsOfADirectoryThatCannotBeSynced(t *testing.T) {
-	if os.Geteuid() <= 0 {
-		t.Skip("root may read every directory, and Windows syncs none")
-	}
+	unprivileged.Enter(t)
 	dir := t.TempDir()
 	require.NoError(t, os.Chmod(dir, 0o300))
 	defer os.Chmod(dir, 0o700)
