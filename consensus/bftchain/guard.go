@@ -6,30 +6,69 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/ownguard"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
-// startGuard refuses an emptied or older store on disk, with which a validator could vote twice. It then
-// advances the store's generation until the tasks that s starts later have ended.
-func startGuard(ctx context.Context, s *registry.Scope, st store.Store, key sign.PrivateKey) error {
-	if key.IsZero() || ownguard.IsSet(st) {
-		return nil
+// storeGuard keeps a validator from signing with an emptied or older store on disk.
+type storeGuard struct {
+	guard   *process.Guard // nil if the node needs none
+	replica *host.Replica
+}
+
+// openStoreGuard refuses a stale store. It writes nothing to the store, so that an empty one can still be restored.
+//
+//go:noinline
+func openStoreGuard(ctx context.Context, c host.Config, key sign.PrivateKey) (*storeGuard, error) {
+	g := new(storeGuard)
+	if key.IsZero() || ownguard.IsSet(c.Store) {
+		return g, nil
 	}
-	public := key.Public()
-	file, err := process.DefaultGenerationFile(st, public.String())
+	if err := store.CheckRestored(c.Store); err != nil { // such a store is older too, but this error names the missing step
+		return nil, fmt.Errorf("bftchain: %w", err)
+	}
+	file, err := process.DefaultGenerationFile(c.Store, key.Public().String())
 	if file == "" {
-		return err
+		return g, err
 	}
-	guard, err := process.OpenGuard(ctx, process.GuardConfig{File: file, Store: st, Key: process.ValidatorKey(public)})
+	config := process.GuardConfig{File: file, Store: c.Store, Key: process.ValidatorKey(key.Public())}
+	// The replica may yet refuse a store without a generation as empty. If such starts counted, they could make
+	// the right store look stale.
+	if _, err := c.Store.Get([]byte(config.Key)); c.RequireState && c.VoteFrom == 0 && errors.Is(err, store.ErrNotFound) {
+		config.Due = g.replicaHasState
+	}
+	g.guard, err = process.OpenGuard(ctx, config)
 	if errors.Is(err, process.ErrStale) {
-		return fmt.Errorf("%w; put back the store that the node last ran with; "+
-			"delete that file only to begin a new network, or to return with VoteFrom", err)
+		err = fmt.Errorf("%w; put back the store that the node last ran with; if that store is lost, delete that file and "+
+			"set VoteFrom for one start; delete the file without VoteFrom only to begin a new network", err)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return guard.Start(ctx, s)
+	// The deleted file knew how far the lost store had counted. The time is beyond that count, since a generation
+	// takes two seconds, so copies of the lost store stay stale.
+	if c.VoteFrom != 0 {
+		g.guard.Raise(uint64(max(env.Now(ctx).Unix(), 0)))
+	}
+	return g, nil
+}
+
+func (g *storeGuard) replicaHasState(ctx context.Context) bool {
+	return stm.Peek(ctx, g.replica.Members) != nil
+}
+
+// start advances the generation until the tasks that s starts later have ended. The replica must be one of those.
+//
+//go:noinline
+func (g *storeGuard) start(ctx context.Context, s *registry.Scope, replica *host.Replica) error {
+	if g.guard == nil {
+		return nil
+	}
+	g.replica = replica
+	return g.guard.Start(ctx, s)
 }

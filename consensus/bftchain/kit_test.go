@@ -20,6 +20,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/registry"
@@ -107,6 +108,7 @@ type network struct {
 	configs [validators + 1]wordConfig
 	nodes   [validators + 1]*wordNode
 	stops   [validators + 1]func()
+	files   process.MemoryFiles
 	said    int // the number of words so far
 }
 
@@ -116,6 +118,7 @@ func simulate(t *testing.T, p host.Protocol, slot time.Duration, script func(*ne
 			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 				defer s.Stop()
 				w := &network{Assertions: require.New(t), ctx: ctx, scope: s, net: simnet.New(simnet.Config{Latency: 10 * time.Millisecond})}
+				w.files = process.MemoryFiles{}
 				g := genesisAt(env.Now(ctx))
 				g.SlotLength = slot
 				for i := range w.configs {
@@ -147,7 +150,7 @@ func (w *network) start(nodes ...int) {
 			return mesh.Run(ctx, mesh.Config{Network: endpoint, Sessions: n.Sessions, Dial: []string{"0", "1", "2", "3"}})
 		}
 		life := registry.Fork(w.scope, fmt.Sprint("node ", i), func(ctx context.Context) (struct{}, error) {
-			return struct{}{}, registry.Run(ctx, run)
+			return struct{}{}, registry.Run(w.files.Mount(ctx), run)
 		})
 		w.True(w.within(time.Second, func(tx *stm.Tx) bool { return opened.Get(tx) != nil }), "node %d has not opened", i)
 		w.nodes[i] = opened.Load(w.ctx)
