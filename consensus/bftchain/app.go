@@ -40,7 +40,7 @@ func newReplica(p host.Protocol, c host.Config, g chain.Genesis, m modules, warn
 	}
 	a.App = blockapp.New(a.tree, a.clock, a.stale, blockapp.Config{Timeout: timeout, Forks: traits.Forks, ErrNotNext: chain.ErrNotNext})
 	c.Requests = blockapp.RequestTimeouts(g.SlotLength, timeout)
-	a.requests = &requests{source: requestSource{a.tree, a.clock}, unchecked: 2 * c.Requests.Forward}
+	a.requests = &requests{source: requestSource{a.tree, a.clock}, genesis: g.Start, unchecked: 2 * c.Requests.Forward}
 
 	c.App, c.Work, c.Empty = a, a.work, -1
 	c.Limits.BodyBytes = blockapp.BodyBytes

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/blockapp"
 	"github.com/synodkit/synod/stm"
 )
@@ -18,10 +19,14 @@ import (
 type requests struct {
 	source    requestSource
 	timed     blockapp.TimedTransactions
+	genesis   time.Time
 	unchecked time.Duration // for how long a transaction is timed before a trial block must hold it
 }
 
 func (r *requests) PendingRequests(ctx context.Context, count int) ([]host.Request, error) {
+	if env.Now(ctx).Before(r.genesis) { // the leader must wait, and one that replaced it would propose at once
+		return nil, nil
+	}
 	return r.timed.Choose(ctx, r.source, r.unchecked, count)
 }
 

@@ -8,11 +8,19 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/blockapp"
+	"github.com/synodkit/synod/stm"
 )
 
 var _ host.RequestPool = (*app)(nil)
 
 func (a *app) PendingRequests(ctx context.Context, count int) ([]host.Request, error) {
+	now, err := stm.Query(ctx, a.Now)
+	if err != nil {
+		return nil, err
+	}
+	if now.Before(a.Genesis.Start) { // the leader must wait, and one that replaced it would propose at once
+		return nil, nil
+	}
 	return a.timed.Choose(ctx, a.chain, 2*blockapp.RequestTimeouts(a.Interval, a.Timeout).Forward, count)
 }
 

@@ -29,6 +29,26 @@ func TestLeaderThatLeavesATransactionOutIsReplaced(t *testing.T) {
 	})
 }
 
+func TestLeaderIsNotBlamedBeforeTheGenesis(t *testing.T) {
+	for _, name := range []string{"modsmart", "smartbft"} {
+		simulate(t, name, func(c *cluster) {
+			c.Genesis.Start = c.Genesis.Start.Add(time.Minute)
+			c.Tune = func(_ int, _ *config, h *hosted.Config) { h.Timeout = time.Second / 2 }
+			c.Start(0, 1, 2, 3)
+			c.Sleep(time.Second)
+			c.Submit(1, coin.Sign(key(4), c.Genesis.Hash(), coin.Transfer{To: address(5), Amount: 1, Fee: 1}).Bytes())
+			leaders := map[int]bool{}
+			for range 58 {
+				c.Sleep(time.Second)
+				leaders[c.Status(1).Leader] = true
+			}
+			c.Zero(nodetest.Query(c, c.Node(1).Tip).BlockNo)
+			c.Len(leaders, 1)
+			c.Reach(1, 0, 1, 2, 3)
+		})
+	}
+}
+
 // choosy is a ledger whose blocks hold no transfer of one amount, although Check accepts it.
 type choosy struct{ coin.Ledger }
 
