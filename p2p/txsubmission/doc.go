@@ -25,6 +25,7 @@
 //
 // A steady stream of urgent transactions is announced in groups, so each may wait up to 40 ms. The first
 // eight answers after a quiet time do not wait. Nor does a transaction whose predecessor has left the source.
+// Where blocks come quickly, the wait shrinks to a quarter of the time that transactions stay in the source.
 //
 // With a [RelaySource] the announcements of a transaction do not grow with the number of peers. A route is
 // the way from the peer that brought a transaction to the peer of a session. While that peer asks for fewer than

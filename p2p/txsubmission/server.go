@@ -104,7 +104,7 @@ func (s *server) awaited(ctx context.Context, m *responderIdleAwaitIDs) (idle re
 		if len(b.ids) > 0 {
 			s.rested = now.Add(s.rest * time.Duration(windowMin-len(b.ids)) / windowMin)
 			if b.urgent {
-				s.pace.announced(now, b.ids[len(b.ids)-1].ID)
+				s.pace.announced(now, b.ids[len(b.ids)-1].ID, b.drained)
 			}
 			return m.Next.ReplyIDs(reply)
 		}
@@ -120,6 +120,7 @@ func (s *server) ready(tx *stm.Tx, most int) (*batch, error) {
 		return nil, stm.ErrRetry
 	}
 	if b := s.next(tx, most); b.ticket != s.ticket || b.repeat != s.repeat {
+		b.drained = b.urgent && s.pace.hasDrained(tx, s.src)
 		return b, nil
 	}
 	return nil, stm.ErrRetry
@@ -180,6 +181,7 @@ type batch struct {
 	swept    int      // so many of the first belong to a sweep
 	ticket   uint64
 	urgent   bool     // one of them is
+	drained  bool     // see urgentPace.hasDrained
 	heldBack bool     // it leaves out ids of muted routes
 	tookTurn bool     // it begins a sweep
 	repeat   repeater // after this batch

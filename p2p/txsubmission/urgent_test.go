@@ -7,11 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
 )
 
 // roundMax is the longest way of a transaction over the link of pulling: three messages of up to 2 ms,
@@ -22,12 +25,14 @@ const roundMax = 8 * time.Millisecond
 type submitter struct {
 	us, theirs *pool
 	delays     []time.Duration
+	arrived    [][]byte // at the peer, and in no block yet
 }
 
 func (s *submitter) submit(ctx context.Context, raws ...[]byte) error {
 	began := env.Now(ctx)
 	err := errors.Join(s.theirs.add(ctx, raws...), s.us.has(ctx, raws...))
 	s.delays = append(s.delays, env.Now(ctx).Sub(began))
+	s.arrived = append(s.arrived, raws...)
 	return err
 }
 
@@ -94,4 +99,76 @@ func TestQuickAnswersLeaveNoDebt(t *testing.T) {
 		return err
 	})
 	require.LessOrEqual(t, delay, urgentInterval+roundMax)
+}
+
+// quickChain removes what has reached the peer at the end of each slot, and counts it.
+func (s *submitter) quickChain(ctx context.Context, slot time.Duration, blocks int) (included int, err error) {
+	for range blocks {
+		if err := env.Sleep(ctx, slot); err != nil {
+			return 0, err
+		}
+		block := s.arrived
+		s.arrived, included = nil, included+len(block)
+		if err := s.theirs.remove(ctx, block...); err != nil {
+			return 0, err
+		}
+	}
+	return included, nil
+}
+
+// payInTurn submits each transaction a pause after the block of the one before.
+func (s *submitter) payInTurn(ctx context.Context, pause time.Duration, raws [][]byte) error {
+	for _, raw := range raws {
+		if err := errors.Join(env.Sleep(ctx, pause), s.submit(ctx, raw)); err != nil {
+			return err
+		}
+		err := stm.Do(ctx, func(tx *stm.Tx) error {
+			_, pending := s.theirs.Bytes(tx, chain.HashOf(raw))
+			tx.Check(!pending)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func TestSeveralClientsOfAQuickChainMissFewBlocks(t *testing.T) {
+	const clients, blocks = 4, 40
+	for _, slot := range []time.Duration{20 * time.Millisecond, 40 * time.Millisecond} {
+		var included int
+		submitting(t, func(ctx context.Context, s *submitter) error {
+			return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) (err error) {
+				for i := range clients {
+					registry.Supervise(scope, "client", registry.Restart{}, func(ctx context.Context) error {
+						return s.payInTurn(ctx, time.Duration(i)*slot/4/clients, loose(1+i*2*blocks, 2*blocks, 8))
+					})
+				}
+				included, err = s.quickChain(ctx, slot, blocks)
+				return err
+			})
+		})
+		assert.GreaterOrEqual(t, included, clients*blocks*9/10, "slots of %v", slot)
+	}
+}
+
+func TestStreamIsGroupedBetweenBlocks(t *testing.T) {
+	const slot, blocks, perBlock = 100 * time.Millisecond, 20, 10
+	rounds, _ := submitting(t, func(ctx context.Context, s *submitter) error {
+		return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
+			scope.Go("chain", func(ctx context.Context) error {
+				_, err := s.quickChain(ctx, slot, blocks)
+				return err
+			})
+			for _, raw := range loose(1, blocks*perBlock, 8) {
+				scope.Go("client", func(ctx context.Context) error { return s.submit(ctx, raw) })
+				if err := env.Sleep(ctx, slot/perBlock); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	})
+	require.Less(t, rounds, blocks*perBlock*3/5)
 }
