@@ -8,7 +8,7 @@
 // The [Selection] is the newest K headers of the selected chain with the ledger's state after each; what is older is on disk
 // alone, and final: no move of the selection rolls back more than K blocks, ever. Beside it stands the volatile part: forks, and
 // blocks whose predecessor has not come yet (they wait: blocks may come in any order), in memory or staged in the store. [Chain.AddBlock] hands in a
-// block; its promise [Added] has two stages, stored and decided.
+// block; its promise [Added] has two stages, stored and decided. [Chain.Extend] hands in consecutive blocks for one move.
 //
 // One task selects, in rounds: take what was handed in; build the chains through the new blocks; let the ledger apply the most
 // promising first, outside any transaction; cut a chain before a block that is invalid, and remember that block; if the best that

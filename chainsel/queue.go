@@ -122,18 +122,27 @@ func (c *database[S]) AddBlock(ctx context.Context, b chain.Block) (*Added, erro
 		came = env.Now(ctx)
 	}
 	return stm.Atomically(ctx, func(tx *stm.Tx) (*Added, error) {
-		if known, err := c.known(tx, b); known != nil || err != nil {
-			return known, err
-		}
-		blocksMax, bytesMax := c.QueueLimits()
-		q, a, ok := c.queue.Get(tx).with(b, blocksMax, bytesMax)
-		if !ok {
+		a, err := c.enqueue(tx, b, came)
+		if a == nil && err == nil {
 			return nil, stm.ErrRetry
 		}
-		a.came = came
-		c.queue.Set(tx, q)
-		return a, nil
+		return a, err
 	})
+}
+
+// enqueue returns the promise of a checked block; nil, nil if the queue is full.
+func (c *database[S]) enqueue(tx *stm.Tx, b chain.Block, came time.Time) (*Added, error) {
+	if known, err := c.known(tx, b); known != nil || err != nil {
+		return known, err
+	}
+	blocksMax, bytesMax := c.QueueLimits()
+	q, a, ok := c.queue.Get(tx).with(b, blocksMax, bytesMax)
+	if !ok {
+		return nil, nil
+	}
+	a.came = came
+	c.queue.Set(tx, q)
+	return a, nil
 }
 
 // known answers for a block that need not be queued; nil, nil if it must be.
