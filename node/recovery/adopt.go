@@ -88,7 +88,12 @@ func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol,
 	case traits.Forks: // it resumes in the slot of the last final block, however new the tip is
 		voteFrom, err = c.checkFinalAge(st, ends, final, 0)
 	default:
-		err = c.dropUndecided(ctx, st, final)
+		if uint64(ends.Tip.BlockNo) > final+1 { // checkAge has judged a block of a run, which is about to be dropped
+			_, err = c.checkFinalAge(st, ends, final, 0)
+		}
+		if err == nil {
+			err = c.dropUndecided(ctx, st, final)
+		}
 		if traits.Merges && !c.Unsafe { // if all members of a DAG were silent, no decision would come
 			voteFrom = final + dagMargin + 1
 		}
@@ -159,8 +164,8 @@ func (c Config) checkFinalAge(st store.Store, ends disk.Ends, final, depth uint6
 	return 0, fmt.Errorf("%w: block %d is its last final one, want %d stored final blocks from slot %d on", ErrTooOld, final, depth+1, c.SafeSlot())
 }
 
-// dropUndecided ends the chain at a height. A checkpoint that was taken while a decision was being
-// applied has that decision's block already.
+// dropUndecided ends the chain at a height. A checkpoint that was taken while decisions were being
+// applied has their blocks already.
 func (c Config) dropUndecided(ctx context.Context, st store.Store, height uint64) error {
 	stored, decided := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}, chain.BlockNo(height)
 	ends, _, err := stored.Ends()
