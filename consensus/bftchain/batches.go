@@ -82,15 +82,40 @@ func (a *batchApp) derive(ctx context.Context, payload []byte) ([]byte, error) {
 	if err := stm.Await(ctx, func(tx *stm.Tx) bool { return a.clock.Reached(tx, next) || env.Reached(tx, limit) }); err != nil {
 		return nil, err
 	}
-	stm.Commit(ctx, a.UseUpSlot)
-	slot := max(merged.Slot, parent.tip.Point.Slot+1)
-	txs, err := a.tree.sift(parent, merged.Txs, a.tree.trialOn(parent, slot))
-	if err != nil {
-		return nil, err
-	}
-	b, err := a.tree.child(parent.tip, slot, txs)
+	b, err := a.deriveOn(ctx, parent, merged)
 	if err != nil {
 		return nil, err
 	}
 	return a.Encode(b), nil
+}
+
+// deriveOn returns the child of a block for a merged batch.
+func (a *batchApp) deriveOn(ctx context.Context, parent position, merged blockapp.Batch) (chain.Block, error) {
+	stm.Commit(ctx, a.UseUpSlot)
+	slot := max(merged.Slot, parent.tip.Point.Slot+1)
+	txs, err := a.tree.sift(parent, merged.Txs, a.tree.trialOn(parent, slot))
+	if err != nil {
+		return chain.Block{}, err
+	}
+	return a.tree.child(parent.tip, slot, txs)
+}
+
+// BlockInRun implements blockrun.App. It derives the same block as Apply. It leaves a block whose slot has
+// not begun to Apply, which waits for that.
+func (a *batchApp) BlockInRun(ctx context.Context, earlier []chain.Block, d consensus.Decided) (chain.Block, []byte, error) {
+	tip, next := a.ParentInRun(ctx, earlier, d.Height)
+	begun := stm.Peek(ctx, func(tx *stm.Tx) bool { return a.clock.Reached(tx, a.clock.Earliest(tip.Point.Slot)) })
+	merged, malformed := blockapp.DecodeBatch(d.Payload, math.MaxInt)
+	parent, unknown := a.tree.find(ctx, tip.Point.Hash)
+	if !next || !begun || malformed != nil || unknown != nil {
+		return chain.Block{}, nil, nil
+	}
+	b, err := a.deriveOn(ctx, parent, merged)
+	if err == nil {
+		err = a.tree.Add(ctx, b) // the next block needs its state
+	}
+	if err != nil { // Apply meets the error again, and reports it
+		return chain.Block{}, nil, nil
+	}
+	return b, blockapp.StateInRun(b), nil
 }

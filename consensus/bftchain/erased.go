@@ -26,6 +26,7 @@ type finalChain interface {
 	Tip(tx *stm.Tx) chain.Tip
 	BlockAt(ctx context.Context, n chain.BlockNo) (chain.Block, error)
 	AddBlock(ctx context.Context, b chain.Block) (*chainsel.Added, error)
+	Extend(ctx context.Context, blocks []chain.Block) (int, error)
 	Jump(ctx context.Context, s chain.Snapshot) error
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/internal/blockrun"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/trace"
 )
@@ -104,7 +105,7 @@ func (t *tree) trialOn(parent position, slot chain.Slot) trial {
 // Finalize returns no members, since those of the genesis stay.
 func (t *tree) Finalize(ctx context.Context, b chain.Block, _ []byte) ([]consensus.Member, error) {
 	number := b.Header.BlockNo()
-	maps.DeleteFunc(t.undecided, func(_ chain.Hash, at position) bool { return at.tip.BlockNo <= number })
+	t.forgetUpTo(number)
 	if number <= stm.Peek(ctx, t.Tip).BlockNo { // a crash can leave the chain ahead of the decision log
 		stored, err := t.Block(ctx, number)
 		if err == nil && stored.Header.Hash() != b.Header.Hash() {
@@ -121,4 +122,21 @@ func (t *tree) Finalize(ctx context.Context, b chain.Block, _ []byte) ([]consens
 		err = errors.Join(fmt.Errorf("bftchain: the chain has not taken the decided block %v: %v", b.Header, result.Verdict), result.Err)
 	}
 	return nil, err
+}
+
+// RunMax is no limit of its own: the pool reads the blocks that it has missed from the store, and the host
+// ends a run at each snapshot, so no run reaches back to pruned blocks.
+func (t *tree) RunMax() int { return blockrun.BlocksMax }
+
+func (t *tree) Extend(ctx context.Context, blocks []chain.Block) (int, error) {
+	taken, err := t.blocks.Extend(ctx, blocks)
+	if taken > 0 {
+		t.forgetUpTo(blocks[taken-1].Header.BlockNo())
+	}
+	return taken, err
+}
+
+// forgetUpTo drops the states of the undecided blocks up to a height.
+func (t *tree) forgetUpTo(number chain.BlockNo) {
+	maps.DeleteFunc(t.undecided, func(_ chain.Hash, at position) bool { return at.tip.BlockNo <= number })
 }

@@ -138,5 +138,8 @@ func ForgetUndecided(ctx context.Context, p Protocol, st store.Store) (uint64, e
 	if err := space.DeleteRange(ctx, from, to); err != nil {
 		return 0, err
 	}
+	if err := decisions.ForgetRun(ctx, space, last.Height); err != nil {
+		return 0, err
+	}
 	return last.Height, decisions.ForgetRules(ctx, space, last.Epoch)
 }

@@ -36,6 +36,8 @@ type decider struct {
 	vouchers *consensus.Tally[chain.Hash]
 	refused  *consensus.Tally[bool] // the members whose next decision did not verify
 	next     *decisions.Decision    // proved, and not yet applied
+
+	following [][]byte // what the transport has fetched after next; not verified
 }
 
 // catchUpHeightsMax is how far ahead a peer's decision may be.
@@ -163,15 +165,21 @@ func (c *decider) learnNext(ctx context.Context, in inbox.Input) error {
 		return c.refuseDecision(ctx, in, p2p.Unproven(err))
 	}
 	// A vote of this member that its store lacks shows a loss of data, after which it could vote twice.
-	for _, f := range d.Facts {
-		if f.Author == c.guard.member && c.guard.forgotten(c.gate, c.family.describeFact(f)) {
-			return c.guard.refuseToVote(ctx, d.Height)
-		}
+	if c.hasForgottenVote(d) {
+		return c.guard.refuseToVote(ctx, d.Height)
 	}
 	d.Learned = true
 	c.next = d
+	c.following = in.Following
 	c.replan.raise()
 	return nil
+}
+
+// hasForgottenVote reports whether a decision has a vote in this member's name that its store lacks.
+func (c *decider) hasForgottenVote(d *decisions.Decision) bool {
+	return slices.ContainsFunc(d.Facts, func(f wire.Fact) bool {
+		return f.Author == c.guard.member && c.guard.forgotten(c.gate, c.family.describeFact(f))
+	})
 }
 
 // refuseDecision reports a bad decision to the caller of Replica.Learn, or else blames its peer.
@@ -265,22 +273,12 @@ func (c *decider) plan() (_ *decisions.Decision, err error) {
 
 // checkFit returns an error if a decision contradicts what this replica has decided or computed.
 func (c *decider) checkFit(d *decisions.Decision) error {
-	if own, ok := c.decides[d.Height]; ok && !slices.Equal(own.Bodies, d.BodyHashes()) {
-		return fmt.Errorf("%w: height %d: %v and %v", ErrForked, d.Height, own.Bodies, d.BodyHashes())
+	if err := c.contradictsRules(d); err != nil {
+		return err
 	}
 	height, parent := c.bodies.PositionAfter(nil)
-	for _, b := range d.Decoded {
-		if b.Malformed != nil || b.Height != height || b.Parent != parent {
-			return fmt.Errorf("%w: decision %d does not extend what was decided here", ErrForked, d.Height)
-		}
-		if b.Void { // a placeholder follows the end of an epoch, so this table should have ended
-			return fmt.Errorf("%w: EndsEpoch was true for height %d, and Apply did not change the members",
-				ErrDiverged, c.log.Height())
-		}
-		if state, known := c.log.Digests().For(b); known && state != b.State {
-			return fmt.Errorf("%w: its state after height %d is %v, the quorum's is %v",
-				ErrDiverged, b.Height-uint64(b.StateLag), state, b.State)
-		}
+	if err := checkBodies(d, height, parent, c.log.Digests()); err != nil {
+		return err
 	}
 	// No quorum vouches for the state in the body of a DAG, so there the builders' weight is counted.
 	dissent := c.family.shape.dissent(c.gate.Proposals(), c.bodies, c.log)
@@ -291,12 +289,39 @@ func (c *decider) checkFit(d *decisions.Decision) error {
 	return nil
 }
 
+// contradictsRules returns ErrForked if the rules have decided other bodies at the height of d.
+func (c *decider) contradictsRules(d *decisions.Decision) error {
+	if own, ok := c.decides[d.Height]; ok && !slices.Equal(own.Bodies, d.BodyHashes()) {
+		return fmt.Errorf("%w: height %d: %v and %v", ErrForked, d.Height, own.Bodies, d.BodyHashes())
+	}
+	return nil
+}
+
+// checkBodies returns an error unless the bodies of a decision are at a position, and commit to the
+// states that this replica has computed.
+func checkBodies(d *decisions.Decision, height uint64, parent chain.Hash, digests decisions.Digests) error {
+	for _, b := range d.Decoded {
+		if b.Malformed != nil || b.Height != height || b.Parent != parent {
+			return fmt.Errorf("%w: decision %d does not extend what was decided here", ErrForked, d.Height)
+		}
+		if b.Void { // a placeholder follows the end of an epoch, so this table should have ended
+			return fmt.Errorf("%w: EndsEpoch was true for height %d, and Apply did not change the members",
+				ErrDiverged, digests.Height)
+		}
+		if state, known := digests.For(b); known && state != b.State {
+			return fmt.Errorf("%w: its state after height %d is %v, the quorum's is %v",
+				ErrDiverged, b.Height-uint64(b.StateLag), state, b.State)
+		}
+	}
+	return nil
+}
+
 // applied forgets the next decision, and reports whether the rules have made it too.
 func (c *decider) applied() (own bool) {
 	_, own = c.decides[c.next.Height]
 	delete(c.decides, c.next.Height)
 	c.next, c.vouchers = nil, nil
-	c.refused = nil
+	c.refused, c.following = nil, nil
 	return own
 }
 

@@ -216,7 +216,11 @@ func (h *runner) planApply(ctx context.Context) error {
 		return err
 	}
 	h.evidence.decided(ctx, d)
+	run := h.planRun(d)
 	h.task.start("the application to apply a decision", func(ctx context.Context) (jobResult, error) {
+		if applied, err := run.apply(ctx); len(applied) > 0 || err != nil {
+			return func(ctx context.Context) error { return h.advanceRun(ctx, applied, run.checks) }, err
+		}
 		after, err := h.app.apply(ctx, before, d, faulty)
 		return func(ctx context.Context) error { return h.advance(ctx, d, after) }, err
 	})
@@ -260,7 +264,13 @@ func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decis
 		return nil
 	}
 	h.beginHeight(ctx, d, after, decidedByRules)
-	return nil
+	if !d.Resumed {
+		return nil
+	}
+	// A crash may have interrupted a run. The chain can have all of its blocks, and no peer may be there.
+	var err error
+	h.decider.next, err = h.log.Unapplied(ctx)
+	return err
 }
 
 // beginHeight moves the components and the rules on to the height after d, within the epoch.

@@ -18,8 +18,8 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// Chain is a final chain, with the states of the undecided blocks that follow it. Any task may call Tip
-// and Block. Only the host's application task calls the other methods.
+// Chain is a final chain, with the states of the undecided blocks that follow it. Any task may call Tip,
+// Block and RunMax. Only the host's application task calls the other methods.
 type Chain interface {
 	Tip(tx *stm.Tx) chain.Tip
 	// Block returns a final block, or chainsel.ErrNotFound.
@@ -32,6 +32,11 @@ type Chain interface {
 	MakeOn(ctx context.Context, parent chain.Hash, slot chain.Slot) (chain.Block, error)
 	// Finalize makes a block final, unless it is. It returns the next members if the block changes them.
 	Finalize(ctx context.Context, b chain.Block, proof []byte) ([]consensus.Member, error)
+	// RunMax returns how many blocks Extend takes at most.
+	RunMax() int
+	// Extend makes descendants of the tip final with few moves, and returns how many. It stops before a
+	// block that needs Finalize, as an invalid one does.
+	Extend(ctx context.Context, blocks []chain.Block) (int, error)
 	// Warn tells the operator that a proposal's time disagrees with the clock.
 	Warn(ctx context.Context, err error)
 }

@@ -7,7 +7,7 @@
 //
 // # Concurrency
 //
-// An [App] belongs to the host's application task, except for Payload, AppliedHeight and NextBlockAt.
+// An [App] belongs to the host's application task, except for Payload, AppliedHeight, NextBlockAt and RunMax.
 // Any task may use a [Clock].
 //
 // # Errors

@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/blockapp"
+	"github.com/synodkit/synod/internal/blockrun"
 	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/internal/gap"
@@ -147,15 +148,46 @@ func (f *feed) fetch(ctx context.Context, peer p2p.PeerID, source *gap.Source, a
 			pause = blockapp.TimeoutMin + 10*env.Now(ctx).Sub(asked)
 		}
 		return gap.NewAnswer(got.Certificates, feedBlocks, feedBytes), err
-	}, func(height chain.BlockNo, raw []byte) error { return f.append(ctx, peer, height, raw) })
+	}, func(from chain.BlockNo, raws [][]byte) (int, error) { return f.append(ctx, peer, from, raws) })
 	if err != nil || pause == 0 {
 		return err
 	}
 	return env.Sleep(ctx, pause)
 }
 
-func (f *feed) append(ctx context.Context, peer p2p.PeerID, height chain.BlockNo, raw []byte) error {
+// append appends the first of some certified blocks in one run, and returns how many.
+func (f *feed) append(ctx context.Context, peer p2p.PeerID, from chain.BlockNo, raws [][]byte) (int, error) {
 	t := f.started.Load(ctx)
+	var blocks []chain.Block
+	for i, raw := range raws[:min(len(raws), t.K(), blockrun.BlocksMax)] {
+		c, err := f.verify(from+chain.BlockNo(i), raw)
+		if err != nil && i == 0 {
+			t.Blame(ctx, peer, err)
+			return 0, err
+		}
+		if err != nil { // that certificate comes first in the next call
+			break
+		}
+		if f.Key.IsZero() {
+			if err := f.keep(ctx, c); err != nil {
+				return 0, err
+			}
+		}
+		blocks = append(blocks, c.Block)
+	}
+	if len(blocks) > 1 {
+		if count, err := t.AppendRun(ctx, blocks); count > 0 || err != nil {
+			return count, err
+		}
+	}
+	if err := f.appendOne(ctx, peer, blocks[0]); err != nil {
+		return 0, err
+	}
+	return 1, nil
+}
+
+// verify decodes the certificate of a height, and checks its proof.
+func (f *feed) verify(height chain.BlockNo, raw []byte) (light.Certificate, error) {
 	c, err := light.DecodeCertificate(raw)
 	if err == nil && c.Height() != height {
 		err = fmt.Errorf("%w: block %d instead of %d", light.ErrForged, c.Height(), height)
@@ -163,16 +195,13 @@ func (f *feed) append(ctx context.Context, peer p2p.PeerID, height chain.BlockNo
 	if err == nil {
 		_, err = f.verifier.Verify(f.members, c)
 	}
-	if err != nil {
-		t.Blame(ctx, peer, err)
-		return err
-	}
-	if f.Key.IsZero() {
-		if err := f.keep(ctx, c); err != nil {
-			return err
-		}
-	}
-	switch err = t.Append(ctx, c.Block); {
+	return c, err
+}
+
+// appendOne appends a block, or reports why that is not possible.
+func (f *feed) appendOne(ctx context.Context, peer p2p.PeerID, b chain.Block) (err error) {
+	t := f.started.Load(ctx)
+	switch err = t.Append(ctx, b); {
 	case errors.Is(err, node.ErrNotNext): // either chain may be the wrong one
 		t.Blame(ctx, peer, p2p.Unproven(err))
 	case errors.Is(err, chainsel.ErrInvalid):

@@ -74,8 +74,18 @@ func TestFeedTakesOnlyTheAskedBlockWithAMembersSignature(t *testing.T) {
 			return light.Certificate{Block: b, Proof: append(public[:], f.domain.Sign(rigKey(key), hash[:])...)}.Bytes()
 		}
 		first := blockAfter(r.tip(), 1, "")
-		r.ErrorIs(f.append(r.ctx, "peer", 1, signed(first, 4)), light.ErrForged)
-		r.NoError(f.append(r.ctx, "peer", 1, signed(first, 1)))
-		r.ErrorIs(f.append(r.ctx, "peer", 2, signed(first, 1)), light.ErrForged)
+		offer := func(from chain.BlockNo, raws ...[]byte) error {
+			_, err := f.append(r.ctx, "peer", from, raws)
+			return err
+		}
+		r.ErrorIs(offer(1, signed(first, 4)), light.ErrForged)
+		r.NoError(offer(1, signed(first, 1)))
+		r.ErrorIs(offer(2, signed(first, 1)), light.ErrForged)
+
+		second := blockAfter(first.Header.Tip(), first.Header.Slot()+1, "")
+		third := blockAfter(second.Header.Tip(), second.Header.Slot()+1, "")
+		fourth := blockAfter(third.Header.Tip(), third.Header.Slot()+1, "")
+		r.NoError(offer(2, signed(second, 1), signed(third, 1), signed(fourth, 4)))
+		r.Equal(third.Header.Tip(), r.tip(), "a run ends before a forged certificate")
 	})
 }

@@ -94,6 +94,45 @@ func TestOneNodeHaltsWhileTheOthersUpgrade(t *testing.T) {
 	})
 }
 
+// The release that lacks the upgrade halts inside a run, and the next one migrates inside a run.
+func TestUpgradeInsideARunOfBlocks(t *testing.T) {
+	next := secondRelease()
+	next.Previous = firstRelease()
+	simulate(t, "tendermint", 1, firstRelease(), func(n *network) {
+		n.Start(0)
+		n.Reach(1, 0)
+		n.send(0, run("upgrade"))
+		n.awaitHalt("block 15 needs version 1", 0)
+		n.Crash(0)
+		n.install(next, 0)
+		n.Start(0)
+		n.Reach(2*upgradeAt, 0)
+
+		n.Add()
+		n.install(firstRelease(), 1)
+		inRun := false
+		n.Tune = func(_ int, cfg *config, _ *catalog.EngineConfig) {
+			cfg.Trace.Chain = func(ctx context.Context, e chainsel.Event) {
+				if e.Move.Added > 0 && e.Move.From.BlockNo == 0 { // the other decisions arrive meanwhile
+					_ = env.Sleep(ctx, 200*time.Millisecond) // it fails only if the node ends
+				}
+				inRun = inRun || e.Move.From.BlockNo < upgradeAt-1 && e.Move.To.BlockNo > upgradeAt
+			}
+		}
+		n.Start(1)
+		n.awaitHalt("block 15 needs version 1", 1)
+		require.EqualValues(n, upgradeAt-1, n.Height(1))
+
+		n.Crash(1)
+		n.Wipe(1)
+		n.install(next, 1)
+		n.Start(1)
+		n.Agree(2*upgradeAt+2, 0, 1)
+		require.True(n, inRun)
+		require.EqualValues(n, 2*funds, balanceIn(n.state(1), 1))
+	})
+}
+
 func TestHaltedNodeTakesNoLaterSnapshot(t *testing.T) {
 	simulate(t, "tendermint", 1, bank(nil), func(n *network) {
 		n.Add()

@@ -52,8 +52,8 @@ func (d longDecisions) Decision(ctx context.Context, height uint64) ([]byte, err
 	return append(raw, make([]byte, d.size-len(raw))...), nil
 }
 
-func (d longDecisions) Learn(ctx context.Context, peer p2p.PeerID, id consensus.ID, height uint64, raw []byte) error {
-	return d.fake.Learn(ctx, peer, id, height, raw[:decisionBytes])
+func (d longDecisions) Learn(ctx context.Context, peer p2p.PeerID, id consensus.ID, height uint64, raw []byte, _ [][]byte) error {
+	return d.fake.Learn(ctx, peer, id, height, raw[:decisionBytes], nil)
 }
 
 func TestUnfinishedRecordsOfPublicPeersAreBounded(t *testing.T) {

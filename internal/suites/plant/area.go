@@ -13,7 +13,7 @@ type area struct {
 
 // Patterns of directories, without anchors.
 const (
-	nodeDirectories    = `(state|store|mempool|chainsel|consensus/(bftchain|host|internal/transport)|internal/blockapp|node/(internal|hosted|light|kvledger)|service|interop/abci/internal)(/.+)?|node|interop/abci`
+	nodeDirectories    = `(state|store|mempool|chainsel|consensus/(bftchain|host|internal/transport)|internal/(blockapp|blockrun)|node/(internal|hosted|light|kvledger)|service|interop/abci/internal)(/.+)?|node|interop/abci`
 	toolkitDirectories = `stm(/(persist|tally|tmap|compat|anacrolix))?|(sync|registry)(/.+)?`
 	nodeTestsNearby    = `node/(recovery|health)|internal/suites/healing`
 )

@@ -2,6 +2,7 @@ package gap
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -46,10 +47,10 @@ func TestOnlyMissingBlocksAreAdded(t *testing.T) {
 			tip.Store(ctx, 1) // by another session
 			return NewAnswer(numbered(1, 2, 3, 4), 10, 10), nil
 		}
-		err := g.NewSource().Fill(ctx, ask, func(height chain.BlockNo, raw []byte) error {
-			added = append(added, raw...)
-			tip.Store(ctx, height)
-			return nil
+		err := g.NewSource().Fill(ctx, ask, func(from chain.BlockNo, blocks [][]byte) (int, error) {
+			added = append(added, slices.Concat(blocks...)...)
+			tip.Store(ctx, from+chain.BlockNo(len(blocks))-1)
+			return len(blocks), nil
 		})
 		open = stm.Peek(ctx, g.Open)
 		return err
@@ -69,7 +70,7 @@ func TestSourceWaitsForOthersUnlessItHasBroughtABlock(t *testing.T) {
 			g.upto.Store(ctx, 2)
 			fill := func(s *Source, blocks [][]byte, meanwhile func() error) error {
 				ask := func(_, _ chain.BlockNo) (Answer, error) { return NewAnswer(blocks, 10, 10), meanwhile() }
-				return s.Fill(ctx, ask, func(chain.BlockNo, []byte) error { return nil })
+				return s.Fill(ctx, ask, func(chain.BlockNo, [][]byte) (int, error) { return 1, nil })
 			}
 			s := g.NewSource()
 			if err := fill(s, c.last, ctx.Err); err != nil {

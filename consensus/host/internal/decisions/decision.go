@@ -22,6 +22,7 @@ type Decision struct {
 	Raw     []byte
 	Decoded []*bodies.Body
 	Learned bool // it came from a peer
+	Resumed bool // it came from the store, since a crash kept it from being applied
 }
 
 // BodyHashes returns the hash of each body.

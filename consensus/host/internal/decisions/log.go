@@ -100,13 +100,33 @@ func (l *Log) Load(ctx context.Context, replayed Digests) (unapplied *Decision, 
 		}
 		l.held.Recent = []*Decision{d}
 	}
-	if unapplied, err = l.Read(ctx, last+1); errors.Is(err, store.ErrNotFound) {
-		return nil, nil
-	}
-	return unapplied, err
+	return l.Unapplied(ctx)
 }
 
-// Append queues the decision after the tip.
+// Unapplied returns the stored decision after the tip, or nil.
+func (l *Log) Unapplied(ctx context.Context) (*Decision, error) {
+	d, err := l.Read(ctx, l.tip.Height+1)
+	if errors.Is(err, store.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	d.Resumed = true
+	return d, nil
+}
+
+// ForgetRun deletes the decisions that an interrupted run has stored, except for the one after the
+// applied height.
+func ForgetRun(ctx context.Context, space records.Space, applied uint64) (err error) {
+	for _, section := range []string{records.Decisions, records.Proofs} {
+		_, end := space.Section(section)
+		err = errors.Join(err, space.DeleteRange(ctx, space.Key(section, applied+2), end))
+	}
+	return err
+}
+
+// Append queues the decision after the tip, or the next one of a run. Any task may call it.
 func (l *Log) Append(ctx context.Context, d *Decision) error {
 	space, b := l.config.Space, new(store.Batch)
 	if l.config.Archive != nil {
@@ -160,6 +180,10 @@ func (l *Log) Advance(ctx context.Context, d *Decision, after Tip) (err error) {
 // it leaves. It must precede Load. decision is that of at, or empty.
 func (l *Log) Jump(ctx context.Context, at Tip, decision []byte) (err error) {
 	space, before, b := l.config.Space, l.tip, new(store.Batch)
+	// Former validators may have signed that run, so it need not belong to the history of at.
+	if err := ForgetRun(ctx, space, before.Height); err != nil {
+		return err
+	}
 	at.Epoch = max(at.Epoch, wire.InEra(at.Epoch, wire.Era(before.Epoch))) // without a decision, it has no era
 	b.PutShared(space.Key(records.Tip), at.Encode())
 	if len(decision) > 0 {

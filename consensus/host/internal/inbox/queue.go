@@ -30,6 +30,8 @@ type Input struct {
 	Messages []Message       // of Direct
 	Height   uint64          // of a Decision, if Refusal is set
 	Refusal  *stm.Var[error] // gets the reason for refusing a Decision, in place of blame for the peer
+
+	Following [][]byte // the decisions after that of Height; the transport holds and bounds them
 }
 
 // Message is a direct message.
