@@ -50,7 +50,7 @@ func TestSessionRemembersHowItsPeerAnswered(t *testing.T) {
 			return errors.Join(env.Sleep(ctx, time.Second), n.deliver(ctx, b))
 		}
 		c, start := client(cfg), env.Now(ctx)
-		c.account.Store(ctx, Account{Brought: 1})
+		stm.Commit(ctx, func(tx *stm.Tx) { c.account.Set(tx, Account{Brought: 1}) })
 		_, err := fetching(ctx, c, func(ctx context.Context) error {
 			require.NoError(t, errors.Join(n.offer(ctx, "0", fragment(all)), env.Sleep(ctx, time.Second)))
 			session := c.sessions.Load(ctx)[0]
