@@ -141,7 +141,7 @@ func TestNewNodeWhoseDialledPeersAreAllDeadFollowsPublicOnes(t *testing.T) {
 	})
 }
 
-func TestComparisonsGrowInProportionToTheDialledPeers(t *testing.T) {
+func TestADozenDialledPeersTakeFewComparisons(t *testing.T) {
 	comparisons := func(peers int) (count int) {
 		withFirstSync(t, func(f *firstSync) {
 			f.ours = must(chainsel.Open(f.ctx, f.scope, chainsel.Config[int]{
