@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/mempool"
@@ -63,6 +64,12 @@ func recordChain(b *testing.B, name string, blocks, payments int) recordedChain 
 		var err error
 		c.Genesis.Ledger, err = coin.EncodeGenesis(coin.Staking{EpochSlots: 1 << 20}, nodetest.Funds(replaySenders, 1<<30))
 		c.Must(err)
+		// The replay runs in real time, and under a DAG it would wait for slots that have not begun.
+		past := time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
+		for _, m := range c.At {
+			m.StepClock(past.Sub(c.Genesis.Start))
+		}
+		c.Genesis.Start = past
 		c.Start(c.All()...)
 		c.Reach(1, c.All()...)
 		for block := range blocks {
@@ -140,10 +147,13 @@ func (r *recordedChain) replay(ctx context.Context, s *registry.Scope, dir strin
 
 // costAt waits for a height, and reads the clocks and the node's counters.
 func costAt(ctx context.Context, n *replica, height chain.BlockNo) (at replayCost, err error) {
-	if err := stm.Await(ctx, func(tx *stm.Tx) bool { return n.Tip(tx).BlockNo >= height }); err != nil {
+	stats, err := stm.Query(ctx, func(tx *stm.Tx) chainsel.Stats {
+		tx.Check(n.Tip(tx).BlockNo >= height)
+		return n.Chain().Stats(tx)
+	})
+	if err != nil {
 		return at, err
 	}
-	stats := stm.Peek(ctx, n.Chain().Stats)
 	var usage syscall.Rusage
 	err = syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
 	cpu := time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
