@@ -7,7 +7,6 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/ownguard"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/registry"
@@ -36,7 +35,7 @@ func openStoreGuard(ctx context.Context, c host.Config, key sign.PrivateKey) (*s
 	if file == "" {
 		return g, err
 	}
-	config := process.GuardConfig{File: file, Store: c.Store, Key: process.ValidatorKey(key.Public())}
+	config := process.GuardConfig{File: file, Store: c.Store, Key: process.ValidatorKey(key.Public()), Returning: c.VoteFrom != 0}
 	// The replica may yet refuse a store without a generation as empty. If such starts counted, they could make
 	// the right store look stale.
 	if _, err := c.Store.Get([]byte(config.Key)); c.RequireState && c.VoteFrom == 0 && errors.Is(err, store.ErrNotFound) {
@@ -49,11 +48,6 @@ func openStoreGuard(ctx context.Context, c host.Config, key sign.PrivateKey) (*s
 	}
 	if err != nil {
 		return nil, err
-	}
-	// The deleted file knew how far the lost store had counted. The time is beyond that count, since a generation
-	// takes two seconds, so copies of the lost store stay stale.
-	if c.VoteFrom != 0 {
-		g.guard.Raise(uint64(max(env.Now(ctx).Unix(), 0)))
 	}
 	return g, nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -13,9 +14,12 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
@@ -34,6 +38,8 @@ type program struct {
 	wrap     func(*pebble.DB) store.Store
 	join     bool // it calls node.Join instead
 	restore  bool // it begins a restore first
+	voteFrom uint64
+	protocol host.Protocol // nil for round-robin leaders
 }
 
 // newProgram returns the program of the first of two validators.
@@ -59,11 +65,18 @@ func (p *program) withStore(f func(context.Context, *registry.Scope, store.Store
 	return result
 }
 
+func (p *program) engine(st store.Store) (*node.Engine, error) {
+	if p.protocol == nil {
+		return node.RoundRobin(node.RoundRobinConfig{Genesis: p.genesis, Key: p.key, Store: st})
+	}
+	return hosted.New(p.protocol, hosted.Config{Genesis: p.genesis, Key: p.key, Store: st, VoteFrom: p.voteFrom})
+}
+
 // run starts and stops the node.
 func (p *program) run() error {
 	return p.withStore(func(ctx context.Context, s *registry.Scope, st store.Store) error {
 		network, err1 := simnet.New(simnet.Config{}).Join(ctx, "a", simnet.NodeConfig{})
-		engine, err2 := node.RoundRobin(node.RoundRobinConfig{Genesis: p.genesis, Key: p.key, Store: st})
+		engine, err2 := p.engine(st)
 		ledger, initial, err3 := coin.NewLedger(p.genesis)
 		require.NoError(p.t, errors.Join(err1, err2, err3))
 		if p.ownGuard != "" {
@@ -154,6 +167,33 @@ func TestAStoreMayRejoinElsewhereAndBeMovedIntoPlace(t *testing.T) {
 	require.NoError(t, os.WriteFile(p.defaultFile(), []byte("150000000\n"), 0o600)) // as after ten years
 	p.rejoin(p.dir + ".new")
 	require.NoError(t, p.run())
+}
+
+func TestTheLostStoreStaysStaleAfterAReturnWithVoteFrom(t *testing.T) {
+	// The second is the count of a store that has rejoined elsewhere.
+	for _, generation := range []int64{1000, time.Now().Add(-time.Hour).UnixMilli()} {
+		p := newProgram(t)
+		p.protocol = tendermint.Protocol()
+		require.NoError(t, p.run())
+		require.NoError(t, p.withStore(func(ctx context.Context, _ *registry.Scope, st store.Store) error {
+			b := new(store.Batch)
+			b.Put([]byte(process.ValidatorKey(p.key.Public())), fmt.Appendln(nil, generation))
+			_, err := st.Apply(ctx, b, store.Durable)
+			return err
+		}))
+		require.NoError(t, p.run())
+		lost := filepath.Join(t.TempDir(), "lost")
+		require.NoError(t, os.Rename(p.dir, lost))
+
+		p.voteFrom = 9
+		require.ErrorIs(t, p.run(), recovery.ErrStale, "a forgotten VoteFrom must not lift the guard")
+		require.NoError(t, errors.Join(os.RemoveAll(p.dir+".generation"), p.run()))
+		p.voteFrom = 0
+		require.NoError(t, p.run())
+
+		require.NoError(t, errors.Join(os.RemoveAll(p.dir), os.Rename(lost, p.dir)))
+		require.ErrorIs(t, p.run(), recovery.ErrStale, "generation %d", generation)
+	}
 }
 
 func TestAnEmptiedStoreIsRefusedOnlyToTheKeyThatUsedIt(t *testing.T) {

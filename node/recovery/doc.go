@@ -57,6 +57,9 @@
 // two places, or the loss of only the last two seconds before a crash. The default file is found by the
 // store's real path, so it does not reveal an older copy at another path.
 //
+// [OpenGuard] does not learn of a return with VoteFrom. If its file was deleted for that, it may accept a copy of
+// the lost store again, so destroy all such copies.
+//
 // Rejoin trusts the checkpoint and a bound on clock skew. If the other members have no quorum, no
 // checkpoint can qualify and there is no safe way back: see Config.Unsafe. Bullshark assumes that the
 // validator did not stop more than 50 rounds after the last decision; the host ends a replica that
