@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/harness/nodetest"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/hosted"
@@ -35,8 +36,11 @@ type runsChain struct {
 const newcomer = 4
 
 func TestNodeThatIsBehindAppliesRuns(t *testing.T) {
-	all := decided + " mysticeti bullshark modsmart smartbft algorand icc zab kraft"
-	for name := range strings.FieldsSeq(sample("tendermint mysticeti raft", all)) {
+	all := decided + " mysticeti bullshark modsmart smartbft algorand icc snowman zab kraft"
+	for name := range strings.FieldsSeq(all) {
+		if !long.Runs(name, "tendermint", "mysticeti", "raft") {
+			continue
+		}
 		simulate(t, name, func(c *cluster) {
 			r := newRunsChain(c)
 			r.checkMoves()
