@@ -60,6 +60,9 @@
 // [OpenGuard] does not learn of a return with VoteFrom. If its file was deleted for that, it may accept a copy of
 // the lost store again, so destroy all such copies.
 //
+// A start with VoteFrom, and Rejoin without Config.GuardFile, continue the count from the clock. If that clock was
+// ahead, a store that later rejoins at another path may be refused once it is moved. Rejoin at the final path then.
+//
 // Rejoin trusts the checkpoint and a bound on clock skew. If the other members have no quorum, no
 // checkpoint can qualify and there is no safe way back: see Config.Unsafe. Bullshark assumes that the
 // validator did not stop more than 50 rounds after the last decision; the host ends a replica that
