@@ -67,7 +67,7 @@ func initNetwork(b *testing.B, s *side, keys []sign.PrivateKey) (dir string, por
 	check(b, os.WriteFile(filepath.Join(dir, "holders.csv"), holders, 0o600))
 	const nodes = validators + 1
 	port = freePorts(b, 2*nodes)
-	args := []string{"init", "--out", "net", "--consensus", "tendermint", "--slot", "100ms", "--genesis-data", "holders.csv",
+	args := []string{"init", "--out", "net", "--consensus", "tendermint", "--slot", slot.String(), "--genesis-data", "holders.csv",
 		"--app-version", "0", "--weights", "1000000,1000000,1000000,1000000", // both programs have that version
 		"--nodes", fmt.Sprint(validators), "--full-nodes", "1", "--http-port", fmt.Sprint(port), "--p2p-port", fmt.Sprint(port + nodes)}
 	if *history && s.name == "current" {
