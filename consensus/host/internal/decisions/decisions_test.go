@@ -69,6 +69,7 @@ func TestRestartFindsAnUnappliedDecisionUnlessTheLogHasJumped(t *testing.T) {
 	third, _ := decode([]byte{3})
 	require.NoError(t, l.Append(t.Context(), third))
 	l, unapplied := reopen(t, st)
+	third.Resumed = true
 	require.Equal(t, third, unapplied)
 
 	far, _ := decode([]byte{9})
