@@ -24,6 +24,13 @@ import (
 // withRecording runs a script on the stopped servers 0, 2 and 3 of a recording in testdata/stores. Their
 // state machines are those of the recording.
 func withRecording(t *testing.T, name string, body func(c *hostedCluster, machines []*testServer)) {
+	ids := []consensus.ID{"0", "2", "3"}
+	recorded := map[consensus.ID]*store.Batch{}
+	for _, id := range ids {
+		var err error
+		recorded[id], err = ruletest.ReadStore(fmt.Sprintf("testdata/stores/%s-%s.json.gz", name, string(id)))
+		require.NoError(t, err)
+	}
 	report := sim.Run(1, func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
 			c := &hostedCluster{
@@ -32,12 +39,10 @@ func withRecording(t *testing.T, name string, body func(c *hostedCluster, machin
 			}
 			listed := []host.LogMember{member("0"), member("unused"), member("2"), member("3")}
 			var machines []*testServer
-			for _, id := range []consensus.ID{"0", "2", "3"} {
+			for _, id := range ids {
 				n, m := c.node(id, listed), &testServer{cluster: c.testCluster}
 				n.config.Log.Machine, machines = m, append(machines, m)
-				c.NoError(n.offline(func(st store.Store) error {
-					return ruletest.LoadStore(ctx, st, fmt.Sprintf("testdata/stores/%s-%s.json.gz", name, string(id)))
-				}))
+				c.NoError(n.offline(func(st store.Store) error { return loop.Commit(ctx, st, recorded[id]) }))
 			}
 			body(c, machines)
 			return errTold

@@ -13,6 +13,7 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/loop"
 	"github.com/synodkit/synod/consensus/internal/ruletest"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -155,7 +156,9 @@ func TestStoreOfAStandaloneReplicaOpens(t *testing.T) {
 	withRig(t, func(r *rig) {
 		st, err := r.disk.Open(r.ctx)
 		r.NoError(err)
-		r.NoError(ruletest.LoadStore(r.ctx, st, "testdata/stores/replica.json.gz"))
+		recorded, err := ruletest.ReadStore("testdata/stores/replica.json.gz")
+		r.NoError(err)
+		r.NoError(loop.Commit(r.ctx, st, recorded))
 		r.config.RequireState = true
 		r.start()
 		r.NoError(r.ended())

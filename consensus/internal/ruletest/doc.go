@@ -5,7 +5,7 @@
 // A [Conversation] is a script of package tabletest for one member of a log protocol.
 // A [Bug] is a schedule of a whole model that needs certain guards. A [Solo]
 // is one whole replica of a protocol with signed facts, while the test plays its peers.
-// [Probes] check that a protocol's thresholds are over two thirds of the weight. [LoadStore] reads
+// [Probes] check that a protocol's thresholds are over two thirds of the weight. [ReadStore] reads
 // a store that an earlier release has written.
 //
 // # Concurrency
