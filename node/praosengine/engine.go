@@ -36,7 +36,8 @@ type Config struct {
 	// count only if node.Config.Dial has fewer, or after twelve times Patience.
 	PeersMin int
 	// Patience is how long a syncing node waits for a peer that owes headers, and for as many peers as
-	// it dials. The default is 10 s.
+	// it dials. The default is 10 s. A node does not wait for absent peers if most of the stake has built
+	// on its final block, and that block is younger than the time of 60 blocks.
 	Patience time.Duration
 	// JoinStake is the stake that node.Join trusts; see praos.Rules.Vouch. The default is that of the
 	// genesis. Once much stake has moved, take Node.Epoch from a node that you trust.

@@ -60,6 +60,33 @@ func TestSilentPeerDelaysSyncOnlyForThePatience(t *testing.T) {
 	})
 }
 
+// Node 4 dials validator 0, and validator 2, which never runs.
+func TestAbsentPeerIsAwaitedUnlessAMajorityHasBuiltOnARecentFinalBlock(t *testing.T) {
+	for name, x := range map[string]struct {
+		second int // the machine that runs beside validator 0
+		slots  int // the age of the genesis, which is the final block of node 4
+		waits  bool
+	}{
+		"a majority":                 {1, 80, false},
+		"a minority":                 {3, 80, true},
+		"a majority of an old block": {1, 130, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 5, 100, func(c *cluster) {
+				c.start(0, x.second)
+				c.start(x.second, 0)
+				c.pass(x.slots)
+				c.Greater(c.height(0), 2*c.k)
+				c.start(4, 0, 2)
+				c.pass(3)
+				c.Equal(x.waits, c.height(4) == c.k, "the height is %d", c.height(4))
+				c.pass(10)
+				c.agree(0, 4)
+			})
+		})
+	}
+}
+
 // watchCandidates returns a function that counts the peers whose chains a node follows.
 func (c *cluster) watchCandidates(i int) func() int {
 	var tree *node.Tree

@@ -98,6 +98,13 @@ func (r Rule) Step(s State, selection chain.Fragment, peers []Peer) State {
 	return next
 }
 
+// EndWait returns the state of a node that no longer waits for its absent configured peers. The chains
+// of the other peers are still compared.
+func (r Rule) EndWait(s State) State {
+	s.waited = r.Patience
+	return s
+}
+
 // Verdict says what a syncing node may do.
 type Verdict struct {
 	// Height is the highest block to select. It is K past the last block that all contenders share,
