@@ -36,8 +36,8 @@ type Config struct {
 	// count only if node.Config.Dial has fewer, or after twelve times Patience.
 	PeersMin int
 	// Patience is how long a syncing node waits for a peer that owes headers, and for as many peers as
-	// it dials. The default is 10 s. A node does not wait for absent peers if most of the stake has built
-	// on its final block, and that block is younger than the time of 60 blocks.
+	// it dials. The default is 10 s. While it waits for absent peers, a node finalizes only blocks on which
+	// over half of the stake has built, and only if its final block is younger than the time of 60 blocks.
 	Patience time.Duration
 	// JoinStake is the stake that node.Join trusts; see praos.Rules.Vouch. The default is that of the
 	// genesis. Once much stake has moved, take Node.Epoch from a node that you trust.
@@ -69,6 +69,8 @@ type engine struct {
 	genesis bootstrap.Rule
 	syncing *stm.Var[*bootstrap.State] // nil while the node has caught up
 
+	stakeBeforeSync *stm.Var[ledger.Epoch] // so that no fork can vouch for itself
+
 	certificate *praos.Certificate // of the signer; nil if that certifies its own keys, and never expires
 }
 
@@ -80,6 +82,7 @@ func New(c Config) (*node.Engine, error) {
 		return nil, err
 	}
 	e := &engine{cfg: c, rules: rules, syncing: stm.NewVar(new(bootstrap.State)).Label("praos.syncing")}
+	e.stakeBeforeSync = stm.NewVar(ledger.Epoch{}).Label("praos.stakeBeforeSync")
 	e.forks = &node.Forks{ // closures, because open replaces the rules
 		Open: e.open, Author: praos.Author, Limit: e.limit,
 		CheckHeader: func(h *chain.Header) error { return e.rules.CheckHeader(h) },

@@ -87,6 +87,37 @@ func TestAbsentPeerIsAwaitedUnlessAMajorityHasBuiltOnARecentFinalBlock(t *testin
 	}
 }
 
+// Validator 2 is cut off, and makes more than k blocks on top of blocks by all validators. Node 3 then
+// starts, and reaches validator 0 three seconds later than validator 2.
+func TestMajorityBeforeAForkDoesNotVouchForTheFork(t *testing.T) {
+	for name, restarts := range map[string]bool{"a restarted node": true, "a new node": false} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 5, 100, func(c *cluster) {
+				c.startValidators()
+				if restarts {
+					c.start(3, 0, 2)
+				}
+				c.pass(25)
+				if restarts {
+					c.Crash(3)
+				}
+				fork := c.height(2)
+				c.Part(0, 1)
+				for c.height(2) <= fork+c.k+1 {
+					c.pass(1)
+				}
+				c.Greater(c.height(0), c.height(2))
+				c.start(3, 0, 2)
+				c.pass(3)
+				c.LessOrEqual(c.height(3), fork+c.k, "the minority's fork is final")
+				c.Heal()
+				c.pass(12)
+				c.Equal(c.Tip(0).String(), c.Tip(3).String())
+			})
+		})
+	}
+}
+
 // watchCandidates returns a function that counts the peers whose chains a node follows.
 func (c *cluster) watchCandidates(i int) func() int {
 	var tree *node.Tree
