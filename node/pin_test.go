@@ -8,6 +8,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node/light"
+	"github.com/synodkit/synod/registry"
 )
 
 func (r *rig) pinSearch(n *assembly) *pinSearch {
@@ -57,6 +58,48 @@ func TestOnlyADecisionOffThePathCallsForASnapshot(t *testing.T) {
 		r.NoError(r.askForPin(n, showing(blocks...)))
 		r.True(strays())
 	})
+}
+
+// The trusted node's first tip is on a branch that loses. Only its next tip tells whether the decision is false.
+func TestDecisionOffAnUnfinalPathWaitsForTheNextTrustedTip(t *testing.T) {
+	for name, trustedNodeSwitches := range map[string]bool{"the tip was rolled back": true, "the decision is false": false} {
+		t.Run(name, func(t *testing.T) {
+			runRig(t, func(r *rig) {
+				first, decided := branchAfter(r.genesis.Tip(), 2, "first"), branchAfter(r.genesis.Tip(), 2, "decided")
+				n := r.open(pinFrom(first[0].Header.Hash()), stakeEngine)
+				n.cfg.Engine.ExternalFinality = true
+				showTip := func(blocks ...chain.Block) {
+					search := r.pinSearch(n)
+					search.trusted = blocks[len(blocks)-1].Header.Hash()
+					r.peer(n.cfg, "peer", showing(blocks...))
+					r.NoError(search.ask(r.ctx, "peer"))
+					r.NoError(env.Sleep(r.ctx, time.Second))
+				}
+				showTip(first[0])
+
+				passed := false
+				r.NoError(registry.Run(r.ctx, func(_ context.Context, s *registry.Scope) error {
+					defer s.Stop()
+					s.Go("decision", func(ctx context.Context) error {
+						passed = n.view.pin.checkDecided(ctx, n.cfg, decided[0].Header) == nil
+						return nil
+					})
+					showTip(first[0])
+					r.False(passed)
+					r.False(rigQuery(r, n.pinGuard.needsSnapshot), "the same tip settles nothing")
+
+					if trustedNodeSwitches {
+						showTip(decided...)
+					} else {
+						showTip(first...)
+					}
+					r.Equal(trustedNodeSwitches, passed)
+					r.Equal(!trustedNodeSwitches, rigQuery(r, n.pinGuard.needsSnapshot))
+					return nil
+				}))
+			})
+		})
+	}
 }
 
 func TestGuideMustShowThePinnedBlock(t *testing.T) {
