@@ -60,12 +60,12 @@ func TestOnlyADecisionOffThePathCallsForASnapshot(t *testing.T) {
 	})
 }
 
-// The trusted node's first tip is on a branch that loses. Only its next tip tells whether the decision is false.
+// The trusted node's first tip is on a branch that may lose. Only a later tip tells whether the decision is false.
 func TestDecisionOffAnUnfinalPathWaitsForTheNextTrustedTip(t *testing.T) {
 	for name, trustedNodeSwitches := range map[string]bool{"the tip was rolled back": true, "the decision is false": false} {
 		t.Run(name, func(t *testing.T) {
 			runRig(t, func(r *rig) {
-				first, decided := branchAfter(r.genesis.Tip(), 2, "first"), branchAfter(r.genesis.Tip(), 2, "decided")
+				first, decided := branchAfter(r.genesis.Tip(), 4, "first"), branchAfter(r.genesis.Tip(), 2, "decided")
 				n := r.open(pinFrom(first[0].Header.Hash()), stakeEngine)
 				n.cfg.Engine.ExternalFinality = true
 				showTip := func(blocks ...chain.Block) {
@@ -87,6 +87,9 @@ func TestDecisionOffAnUnfinalPathWaitsForTheNextTrustedTip(t *testing.T) {
 					showTip(first[0])
 					r.False(passed)
 					r.False(rigQuery(r, n.pinGuard.needsSnapshot), "the same tip settles nothing")
+					showTip(first[:n.cfg.K]...)
+					r.False(passed)
+					r.False(rigQuery(r, n.pinGuard.needsSnapshot), "a branch of K blocks can still lose")
 
 					if trustedNodeSwitches {
 						showTip(decided...)
@@ -100,6 +103,68 @@ func TestDecisionOffAnUnfinalPathWaitsForTheNextTrustedTip(t *testing.T) {
 			})
 		})
 	}
+}
+
+// duringDecision runs check while the gate judges a decided block, and reports whether that block has passed.
+func (r *rig) duringDecision(n *assembly, decided chain.Block, check func()) (passed bool) {
+	r.NoError(registry.Run(r.ctx, func(_ context.Context, s *registry.Scope) error {
+		defer s.Stop()
+		s.Go("decision", func(ctx context.Context) error {
+			passed = n.view.pin.checkDecided(ctx, n.cfg, decided.Header) == nil
+			return nil
+		})
+		r.NoError(env.Sleep(r.ctx, time.Second))
+		check()
+		return env.Sleep(r.ctx, time.Second)
+	}))
+	return passed
+}
+
+// The trusted node may never name another tip, as when the chain waits for this node's votes.
+func TestDecisionOffAFinalPathCallsForASnapshotAtOnce(t *testing.T) {
+	runRig(t, func(r *rig) {
+		blocks := branchAfter(r.genesis.Tip(), 4, "true") // K+1
+		for name, options := range map[string][]option{
+			"a deep path":  {externalFinality, pinBlock(blocks[3]), pinFrom(blocks[3].Header.Hash())},
+			"a fixed hash": {externalFinality, pinBlock(blocks[0])},
+			"no rollbacks": {pinBlock(blocks[0]), pinFrom(blocks[0].Header.Hash())},
+		} {
+			n := r.open(append(options, stakeEngine)...)
+			r.NoError(r.askForPin(n, showing(blocks...)))
+			r.False(r.duringDecision(n, blockAfter(r.genesis.Tip(), 1, "false"), func() {
+				r.True(rigQuery(r, n.pinGuard.needsSnapshot), name)
+			}))
+		}
+	})
+}
+
+func TestTrustedTipThatSaysNothingAboutADecisionSettlesNothing(t *testing.T) {
+	runRig(t, func(r *rig) {
+		blocks, other := branchAfter(r.genesis.Tip(), 2, "true"), branchAfter(r.genesis.Tip(), 2, "false")
+		n := r.open(stakeEngine, externalFinality, pinBlock(blocks[1]), pinFrom(blocks[1].Header.Hash()))
+		gate := &n.view.pin
+		r.NoError(r.askForPin(n, showing(blocks...)))
+		path := gate.path.Load(r.ctx)
+		passes := func(check func()) bool {
+			gate.path.Store(r.ctx, path)
+			return r.duringDecision(n, other[1], check)
+		}
+
+		r.False(passes(func() {
+			search := r.pinSearch(n)
+			search.trusted = r.genesis.Tip().Point.Hash
+			err := search.ask(r.ctx, "peer")
+			r.ErrorContains(err, "no block after", "the trusted node is back at our final block")
+			gate.obstacle.Store(r.ctx, err)
+			r.Contains(rigQuery(r, n.pinGuard.condition).Cause, err.Error())
+		}))
+		r.False(gate.disputed.Load(r.ctx))
+		r.False(passes(func() { gate.path.Store(r.ctx, pinPath{hashes: path.hashes[:1]}) }), "the path ends before the decision")
+		r.False(passes(func() { gate.path.Store(r.ctx, pinPath{after: 2, hashes: []chain.Hash{{1}}}) }), "the path begins after it")
+		r.Zero(gate.strayed.Load(r.ctx))
+		r.False(passes(func() { gate.path.Store(r.ctx, pinPath{}) }), "the gate has opened")
+		r.Equal(chain.BlockNo(2), gate.strayed.Load(r.ctx))
+	})
 }
 
 func TestGuideMustShowThePinnedBlock(t *testing.T) {
