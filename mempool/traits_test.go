@@ -222,6 +222,7 @@ func TestPricedHistories(t *testing.T) {
 		w, cfg := pricedConfig(Limits{CountMax: 8, LocalMax: 5, BytesMax: 600, HistoryMax: 1000})
 		withPool(rt, cfg, func(ctx context.Context, p *testPool) {
 			var accepted []op
+			overdrawn := 0 // a full journal takes a replacement
 			for range 40 {
 				o := op{
 					Account: string(rune('a' + rapid.IntRange(0, 5).Draw(rt, "account"))), Nonce: rapid.IntRange(0, 3).Draw(rt, "nonce"),
@@ -230,7 +231,14 @@ func TestPricedHistories(t *testing.T) {
 				var err error
 				switch rapid.IntRange(0, 5).Draw(rt, "what") {
 				case 0:
+					full := query(ctx, p.Stats).Local >= 5
+					replaces := slices.ContainsFunc(pendingOps(rt, ctx, w, p), func(rival op) bool {
+						return rival.Account == o.Account && rival.Nonce == o.Nonce && rival.Price < o.Price
+					})
 					_, err = p.Submit(ctx, o.raw())
+					if err == nil && full && replaces {
+						overdrawn++
+					}
 				case 1:
 					s := query(ctx, p.Snapshot)
 					var raws [][]byte
@@ -253,7 +261,7 @@ func TestPricedHistories(t *testing.T) {
 				pendingOps(rt, ctx, w, p)
 				st := query(ctx, p.Stats)
 				spare := int(w.now.Load(ctx).fragment.Tip().BlockNo) // one entry for each block
-				require.True(rt, st.Count <= 8 && st.SizeBytes <= 600 && st.Local <= 5+spare, "%+v", st)
+				require.True(rt, st.Count <= 8 && st.SizeBytes <= 600 && st.Local <= 5+spare+overdrawn, "%+v", st)
 				require.NoError(rt, stm.Do(ctx, func(tx *stm.Tx) error {
 					c, size := poolOf(p).content.Get(tx), share{}
 					for _, it := range c.order.All() {
