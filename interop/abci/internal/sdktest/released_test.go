@@ -37,7 +37,7 @@ func TestReleasedHomes(t *testing.T) {
 			all := machinesAt(t, site)
 			upgradeHomes(t, all, stored)
 			all[0].restart(true)
-			awaitSignedHeaders(t, all) // a chain with older rules has switched by itself
+			awaitSignedHeaders(t, all)              // a chain with older rules has switched by itself
 			if !stored.HasIBC && !testing.Short() { // the upgrade and its relayer take a minute
 				addIBC(t, all)
 			}
