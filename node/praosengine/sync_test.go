@@ -109,7 +109,7 @@ func TestMajorityBeforeAForkDoesNotVouchForTheFork(t *testing.T) {
 				c.Greater(c.height(0), c.height(2))
 				c.start(3, 0, 2)
 				c.pass(3)
-				c.LessOrEqual(c.height(3), fork+c.k, "the minority's fork is final")
+				c.Less(c.height(3), fork+c.k, "a block on which only the minority has built is final")
 				c.Heal()
 				c.pass(12)
 				c.Equal(c.Tip(0).String(), c.Tip(3).String())
