@@ -260,7 +260,7 @@ func TestPricedHistories(t *testing.T) {
 				}
 				pendingOps(rt, ctx, w, p)
 				st := query(ctx, p.Stats)
-				spare := int(w.now.Load(ctx).fragment.Tip().BlockNo) // one entry for each block
+				spare := int(w.now.Load(ctx).fragment.Tip().BlockNo) + 1 // one entry at each tip, the genesis included
 				require.True(rt, st.Count <= 8 && st.SizeBytes <= 600 && st.Local <= 5+spare+overdrawn, "%+v", st)
 				require.NoError(rt, stm.Do(ctx, func(tx *stm.Tx) error {
 					c, size := poolOf(p).content.Get(tx), share{}
