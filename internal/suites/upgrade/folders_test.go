@@ -3,7 +3,10 @@
 package upgrade
 
 import (
+	"fmt"
 	"os"
+	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -38,6 +41,7 @@ func TestSynodBackupWithDeploymentFile(t *testing.T) {
 	if !needRelease(t).savesDeployments {
 		t.Skip("this release leaves deployment files out of its backups")
 	}
+	const recordedDir = "/recorded/network" // replaces the absolute path in a Compose file
 	savedNames := map[string]string{"compose": "compose.yaml.saved", "kubernetes": "kubernetes.yaml"}
 	forEach(t, "compose kubernetes", func(t *testing.T, target string) {
 		file := target + ".yaml"
@@ -45,17 +49,17 @@ func TestSynodBackupWithDeploymentFile(t *testing.T) {
 			live := w.dir + ".live"
 			run(t, released(synod), "init", "--out", live, "--nodes", "2", "--deploy", target, "--name", "saved")
 			run(t, released(synod), "backup", "--home", live, "--out", w.dir)
-			text, err := os.ReadFile(live + "/" + file)
-			require.NoError(t, err)
+			text, saved := readFile(t, live+"/"+file), w.path(savedNames[target])
+			writeFile(t, saved, strings.ReplaceAll(readFile(t, saved), live, recordedDir))
 			require.NoError(t, os.RemoveAll(live))
-			return string(text)
+			return strings.ReplaceAll(text, live, recordedDir)
 		})
-		saved, err := os.ReadFile(w.path(savedNames[target]))
-		require.NoError(t, err)
-		require.Equal(t, original, string(saved))
+		saved := w.path(savedNames[target])
+		require.Equal(t, original, readFile(t, saved))
 		require.NotContains(t, original, "node2")
 
-		require.NoError(t, os.Rename(w.path(savedNames[target]), w.path(file)))
+		writeFile(t, saved, strings.ReplaceAll(original, recordedDir, w.dir))
+		require.NoError(t, os.Rename(saved, w.path(file)))
 		run(t, current(synod), "add-node", "--home", w.dir)
 		extended, err := os.ReadFile(w.path(file))
 		require.NoError(t, err)
@@ -63,4 +67,21 @@ func TestSynodBackupWithDeploymentFile(t *testing.T) {
 			require.Contains(t, string(extended), node)
 		}
 	})
+}
+
+var dashboardSecret = regexp.MustCompile(`dashboard http://127.0.0.1:\d+/(\w+)`)
+
+// A directory of the command up goes on, and the link to its dashboard keeps its secret.
+func TestSynodDashboardLink(t *testing.T) {
+	if !needRelease(t).dashboardSecret {
+		t.Skip("this release's dashboard has no secret")
+	}
+	up := func(w *network, binary string, flags ...string) []string {
+		args := []string{"up", "--data-dir", w.dir, "--base-port", fmt.Sprint(w.port), "--dashboard-port", "0"}
+		return nameSet(t, dashboardSecret, run(t, binary, append(args, flags...)...))
+	}
+	w, secret := writtenNetwork(t, "tendermint", func(w *network) []string {
+		return up(w, released(synod), "--nodes", "1", "--slot", "200ms", "--until-block", "2")
+	})
+	require.Equal(t, secret, up(w, current(synod), "--until-block", "6"))
 }

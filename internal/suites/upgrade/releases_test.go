@@ -65,6 +65,13 @@ type release struct {
 	founders                        bool // a service waits for all founders, and a restore raises its index
 	logEras                         bool // the restore of a log begins an era
 	attachments                     bool // examples/rollup is recorded
+	namedAttachments                bool // they have routes below their names, options and accounts
+	guards                          bool // a store has SYNOD.end, and a generation file beside it by default
+	bftchain                        bool
+	history                         bool
+	dashboardSecret                 bool
+	lateStart                       bool // a node stores that it has started after its trust period
+	lowestVersion                   bool // a founder of a service stores the lowest version among the founders
 	nodeFlags                       string
 }
 
@@ -77,7 +84,7 @@ func (r release) firstRules(protocol string) uint32 {
 }
 
 // newest is the only release whose programs, and whose nodes beside today's, must keep working.
-const newest = "583c9f43"
+const newest = "a7fc4bac"
 
 var releases = describeReleases()
 
@@ -139,6 +146,16 @@ func describeReleases() map[string]release {
 	r.founders = true
 	r.logEras = true
 	r.attachments = true
+	all["583c9f43"] = r
+
+	r.optionalRules = ""
+	r.namedAttachments = true
+	r.guards = true
+	r.bftchain = true
+	r.history = true
+	r.dashboardSecret = true
+	r.lateStart = true
+	r.lowestVersion = true
 	all[newest] = r
 	return all
 }

@@ -71,17 +71,6 @@ func TestRollingUpgradeUnderOlderRules(t *testing.T) {
 	})
 }
 
-// The release takes version 3 only on request. Today's nodes take it unasked, and the release's must follow.
-func TestRollingUpgradeSwitchesRules(t *testing.T) {
-	forEach(t, needPrograms(t).optionalRules, func(t *testing.T, protocol string) {
-		w := newNetwork(t, protocol)
-		w.foundUnderRules2()
-		w.start(released(testnet), w.nodes...)
-		w.upgradeUnderLoad(2, 3)
-		stop(syscall.SIGTERM, w.nodes...)
-	})
-}
-
 // upgradeUnderLoad replaces one node of the release after the other. A quorum is three of the four nodes.
 // So finality with two of each version, or with one node down, shows that old and new nodes vote together.
 // The restart that completes a quorum switches the rules, also on a node of the release.
