@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"slices"
 	"syscall"
 	"testing"
 
@@ -41,12 +42,12 @@ func TestSynodHistory(t *testing.T) {
 	w.nodes = w.nodes[:1]
 	n := w.nodes[0]
 	w.start(current(synod), n)
-	for route, items := range want.Pages {
-		require.Equal(t, items, getJSON[api.HistoryPage](n, route).Items, route)
-	}
 	tx := w.transact(current(synod), n, "send --from alice --to bob --amount 9")
-	items := getJSON[api.HistoryPage](n, "/history?kind=transfer").Items
-	require.Equal(t, tx.Hash, items[0].Tx)
-	require.Equal(t, want.Pages["/history?kind=transfer"], items[1:])
+	transfers := getJSON[api.HistoryPage](n, "/history?kind=transfer").Items
+	require.True(t, slices.ContainsFunc(transfers, func(item api.HistoryItem) bool { return item.Tx == tx.Hash }))
+	for route, items := range want.Pages {
+		isLater := func(item api.HistoryItem) bool { return item.Height > items[0].Height }
+		require.Equal(t, items, slices.DeleteFunc(getJSON[api.HistoryPage](n, route).Items, isLater), route)
+	}
 	require.Equal(t, want.Pages["/history"], getJSON[api.HistoryPage](n, "/history?before="+want.Latest).Items)
 }

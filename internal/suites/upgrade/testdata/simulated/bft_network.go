@@ -92,7 +92,11 @@ func (w *network) open(st store.Store) {
 	w.nodes = append(w.nodes, must(bftchain.Open(w.ctx, w.scope, c)))
 }
 
-func (w *network) connect(i int, sessions []mesh.Session) (disconnect func()) {
+func (w *network) connect(i int) (disconnect func()) {
+	sessions := w.nodes[i].Sessions
+	if _, traits := w.config.Protocol.Describe(); traits.Merges {
+		sessions = w.nodes[i].Replica.Sessions() // without its peers' transactions, a validator proposes empty batches
+	}
 	task := registry.Fork(w.scope, fmt.Sprint("mesh ", i), func(ctx context.Context) (struct{}, error) {
 		endpoint := must(w.net.Join(ctx, p2p.PeerID(strconv.Itoa(i)), simnet.NodeConfig{}))
 		defer endpoint.Leave()

@@ -41,11 +41,11 @@ func resumeBFTChain(ctx context.Context, s *registry.Scope, start time.Time, sto
 
 	w.config.RequireState = false
 	w.open(store.NewMemory())
-	for i, n := range w.nodes {
-		w.connect(i, n.Sessions)
+	for i := range w.nodes {
+		w.connect(i)
 	}
 	w.awaitFinal("pending")
-	w.submit(follower, "new", 0)
+	w.submit(0, "new", 0)
 	w.awaitFinal("new")
 	r.Resumed = w.describe()
 	return r

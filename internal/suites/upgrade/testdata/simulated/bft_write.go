@@ -25,12 +25,8 @@ func writeBFTChain(ctx context.Context, s *registry.Scope, start time.Time) []st
 		backlog = w.submitBacklog()
 	}
 	var disconnect []func()
-	for i, n := range w.nodes {
-		sessions := n.Sessions
-		if _, traits := w.config.Protocol.Describe(); traits.Merges {
-			sessions = n.Replica.Sessions() // without the peers' transactions, a validator proposes empty batches
-		}
-		disconnect = append(disconnect, w.connect(i, sessions))
+	for i := range w.nodes {
+		disconnect = append(disconnect, w.connect(i))
 	}
 	for _, word := range backlog {
 		w.awaitFinal(word)
