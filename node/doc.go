@@ -53,7 +53,7 @@
 //
 // # Versions
 //
-// A node offers versions 7 and 8 of the node-to-node protocols, and refuses a peer that shares no version or
+// A node offers versions 8 and 9 of the node-to-node protocols, and refuses a peer that shares no version or
 // names another consensus protocol. Members prove their key and their store: a voting member that meets
 // a former peer with a new store is ignored by that peer and ends with [ErrStoreLost].
 //

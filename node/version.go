@@ -9,10 +9,10 @@ import (
 // versionMin to versionMax and speaks the highest one that it shares with each peer.
 //
 // Each later release adds a version, and keeps that of the release before it for a rolling upgrade.
-// The handshake then refuses older peers, and names both sides' versions. v0.9.0 speaks version 7.
+// The handshake then refuses older peers, and names both sides' versions. v0.10.0 speaks version 8.
 const (
-	versionMin = 7
-	versionMax = 8
+	versionMin = 8
+	versionMax = 9
 )
 
 // handshakeConfig returns what a node offers to its peers.

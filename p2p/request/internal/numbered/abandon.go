@@ -25,7 +25,7 @@ func (c *client) abandon(tx *stm.Tx, number uint64, k *call) {
 // the answer. That is not worth a frame while all such answers fit one part, as after most quorums.
 func (c *client) decline(tx *stm.Tx, k *call) {
 	server := c.server.Get(tx)
-	if !server.takesDeclines() || int64(c.places.Get(tx).abandoned.Len())*int64(server.answerBytes) <= partBytes {
+	if int64(c.places.Get(tx).abandoned.Len())*int64(server.answerBytes) <= partBytes {
 		return
 	}
 	s := k.state.Get(tx)

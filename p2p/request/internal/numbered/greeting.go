@@ -7,7 +7,6 @@ import (
 
 // greeting is what a server tells its client in the number of Ready. Two builds may differ in their
 // Kind, and a client that went by its own alone would overfill the server or take it for silent.
-// It is zero from a server of v0.9.0.
 type greeting struct {
 	answerBytes int
 	within      time.Duration
@@ -26,13 +25,8 @@ func greetingOf(number uint64) greeting {
 	return greeting{int(min(number>>32, MessageBytesMax)), time.Duration(uint32(number)) * time.Millisecond}
 }
 
-// takesDeclines reports whether the server knows [declineBit], and grants the credit for it.
-func (g greeting) takesDeclines() bool { return g != greeting{} }
-
-// serverKind returns the client's Kind with the server's limits, as far as those are known.
+// serverKind returns the client's Kind with the server's limits.
 func (g greeting) serverKind(k Kind) Kind {
-	if g != (greeting{}) {
-		k.AnswerBytes, k.Within = g.answerBytes, g.within
-	}
+	k.AnswerBytes, k.Within = g.answerBytes, g.within
 	return k
 }
