@@ -16,8 +16,8 @@ const printedTime = time.DateTime + " UTC"
 
 // parseInput is parseText for what a person has typed, or copied from a terminal. The terminal's form
 // comes second, so that it cannot change the meaning of a type's own text.
-func parseInput(text string, v reflect.Value) error {
-	refusal := parseText(text, v)
+func parseInput(text string, v reflect.Value, p purpose) error {
+	refusal := parseText(text, v, p)
 	if refusal == nil {
 		return nil
 	}
@@ -28,7 +28,7 @@ func parseInput(text string, v reflect.Value) error {
 	if plain == text {
 		return refusal
 	}
-	return parseText(plain, v)
+	return parseText(plain, v, p)
 }
 
 // fromPrinted turns what a terminal shows for a value of a type into the text that parseText reads. It

@@ -96,7 +96,7 @@ func (r *request) setKey(text string, encoded bool) (err error) {
 
 // parseKey returns a pointer to a key.
 func (s schema) parseKey(text string, encoded bool) (any, error) {
-	parse := parseInput
+	parse := func(text string, key reflect.Value) error { return parseInput(text, key, forReading) }
 	if encoded {
 		parse = parseEncodedKey
 	}

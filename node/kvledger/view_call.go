@@ -117,7 +117,7 @@ func parseEncodedArgs(text string, args any) error {
 // parseArgs lets a missing field be zero, as on a first page. It refuses a missing address, since the
 // answer would be about an account that nobody has meant.
 func parseArgs(text string, args reflect.Value) error {
-	if err := parseInput(text, args); err != nil {
+	if err := parseInput(text, args, forReading); err != nil {
 		return err
 	}
 	for _, f := range fieldsIn([]byte(text), args.Type()) {
