@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -309,4 +310,18 @@ func TestDashboardPaysOnceForAnID(t *testing.T) {
 		payee, err := page.Account(t.Context(), network.Payees[1].Address)
 		return err == nil && payee.Balance == 10
 	}, time.Minute, 20*time.Millisecond)
+}
+
+// v0.10.0 has signed texts that the command now refuses, such as JSON with a repeated name.
+func TestOpenPaymentSettlesAlthoughItsTextIsNowRefused(t *testing.T) {
+	u := newSaltingUser(t)
+	u.interrupt(payBob+"PORT --payment-id a", false)
+	stricter := storedSpec(payments(1))
+	stricter.Wallet.Actions[0].Sign = func(spec.Request) ([]byte, error) { return nil, errors.New("the text is ambiguous") }
+	program, err := app.New(stricter)
+	require.NoError(t, err)
+	later := &walletUser{T: t, dir: u.dir, port: u.port, app: program}
+	later.fails(payBob+"PORT --payment-id b", "the text is ambiguous")
+	later.ok(payBob + "PORT --payment-id a --timeout 30s")
+	u.hasPaid(1)
 }

@@ -78,7 +78,11 @@ func (p *payment) resend(ctx context.Context) (refusal, _ error) {
 	}
 	raw, refusal := p.order.Sign(t, r.Nonce, r.Salt)
 	if refusal != nil {
-		return refusal, nil
+		// An earlier build may have signed what this one refuses. That transaction can still run, and holds up
+		// the key's later nonces until it does.
+		if raw = r.newestSigned(); raw == nil {
+			return refusal, nil
+		}
 	}
 	unlock, err := p.lockKey(ctx)
 	if err != nil {
@@ -98,7 +102,7 @@ func (p *payment) resend(ctx context.Context) (refusal, _ error) {
 		}
 	}
 	if _, err = p.payer.node.Submit(ctx, raw); HasStatus(err, http.StatusBadRequest) {
-		return err, nil
+		return cmp.Or(refusal, err), nil
 	}
 	return nil, err
 }

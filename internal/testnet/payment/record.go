@@ -35,6 +35,14 @@ func (r *record) signed(id chain.Hash) []byte {
 	return nil
 }
 
+// newestSigned returns the last transaction that was signed for the payment, or nil if the record keeps none.
+func (r *record) newestSigned() []byte {
+	if len(r.IDs) == 0 {
+		return nil
+	}
+	return r.signed(r.IDs[len(r.IDs)-1])
+}
+
 // checksumPrefix begins an encoded record, whose first key holds a hash of the payment's name and of all
 // later bytes. Releases up to v0.5.0 ignore that key, and write none.
 const checksumPrefix = `{"checksum":"`
