@@ -10,18 +10,20 @@ const client = await connect(url, { poll: 20 });
 const right = { Term: 172_800_000_000_000n, Until: 1_800_000_000n };
 const { types, actions: [{ type }] } = await client.schema();
 for (const same of [
-  { Term: Temporal.Duration.from({ hours: 48 }) }, { Term: Temporal.Duration.from({ days: 2 }) }, { Until: new Date(1_800_000_000_999) },
+  { Term: 172_800e9 }, { Term: Temporal.Duration.from({ hours: 48 }) }, { Term: Temporal.Duration.from({ days: 2 }) }, { Until: new Date(1_800_000_000_999) },
   { Until: Temporal.Instant.fromEpochMilliseconds(1.8e12) }, { Until: Temporal.ZonedDateTime.from("2027-01-15T09:00+01:00[+01:00]") },
 ]) {
   assert.deepEqual(decodeValue(types, type, encodeValue(types, type, { ...right, ...same })), right);
 }
 for (const wrong of [
-  { Term: 172_800 }, { Term: 172_800_000n }, { Term: "-5" }, { Term: Temporal.Duration.from({ months: 1 }) }, { Term: Temporal.Duration.from({ weeks: 52_000 }) },
+  { Term: 172_800 }, { Term: 30 * 86_400_000 }, { Term: 172_800_000n }, { Term: "-5" }, { Term: Temporal.Duration.from({ months: 1 }) }, { Term: Temporal.Duration.from({ weeks: 52_000 }) },
   { Term: new Date() }, { Until: 1.8e12 }, { Until: new Date(NaN) }, { Until: Temporal.PlainDate.from("2030-01-01") },
 ]) {
   await assert.rejects(client.send(key, "send", { ...right, ...wrong }), { code: "invalid" });
 }
 await assert.rejects(client.send(key, "send", right, { expires: Date.now() + 60_000 }), { code: "invalid", message: /not milliseconds/ });
+const shares = { map: { kind: "map", key: "address", elem: "uint" }, address: { kind: "address" }, uint: { kind: "uint", bits: 64 } };
+assert.throws(() => encodeValue(shares, "map", [[Tenant, 500], [Tenant, 1]]), { code: "invalid", message: /stands twice/ });
 
 // The chain holds values that a bare number may not give, and they come back exactly.
 const odd = { Term: Temporal.Duration.from({ milliseconds: 5 }), Until: Temporal.Instant.fromEpochMilliseconds(1.8e15) };

@@ -31,13 +31,15 @@ export function checkedTime(value, path) {
 
 /**
  * Returns nanoseconds. As in the commands, a bare number must be 0 or reach one second, since a smaller one
- * was meant in another unit.
+ * was meant in another unit. So was a JavaScript number that is no whole number of seconds, such as 30 days in milliseconds.
  * @param {any} value @param {string} path
  */
 export function checkedDuration(value, path) {
   const nanoseconds = toNanoseconds(value, path);
   need(isTemporal(value) || nanoseconds === 0n || nanoseconds >= second || nanoseconds <= -second,
     `${path}: ${nanoseconds} counts nanoseconds, and is under a second; want a Temporal.Duration, such as Temporal.Duration.from({ hours: 48 })`);
+  need(typeof value !== "number" || nanoseconds % second === 0n,
+    `${path}: the number ${nanoseconds} counts nanoseconds, and is no whole number of seconds; want a Temporal.Duration, such as Temporal.Duration.from({ days: 30 })`);
   return nanoseconds;
 }
 

@@ -61,11 +61,16 @@ function encode(types, name, value, path, stored) {
       return value === null ? Simple.null : encode(types, elem, value, path, stored);
     case "list":
       return cborArray(checkedList(value, path, length).map((item, i) => encode(types, elem, item, `${path}[${i}]`, stored)));
-    case "map":
+    case "map": {
+      const seen = new Set();
       return cborMap(checkedList(value, path).map((pair) => {
         const [k, v] = checkedList(pair, `a pair of ${path}`, 2);
-        return [encode(types, key, k, `a key of ${path}`, stored), encode(types, elem, v, `${path}[${k}]`, stored)];
+        const encodedKey = encode(types, key, k, `a key of ${path}`, stored);
+        need(!seen.has(encodedKey), `${path}: the key ${k} stands twice`);
+        seen.add(encodedKey);
+        return [encodedKey, encode(types, elem, v, `${path}[${k}]`, stored)];
       }));
+    }
     case "struct": case "tuple": {
       need(value && typeof value === "object", `${path}: want an object`);
       const names = fields.map((field) => field.name);
