@@ -76,7 +76,7 @@ func TestALoneValidatorWaitsForItsSigner(t *testing.T) {
 
 func TestSignerFaultsCostOnlyVotes(t *testing.T) {
 	for _, e := range builtin.Catalog() {
-		if !long.Runs(e.Name, "tendermint", "praos") {
+		if !long.Slow.Runs(e.Name, "tendermint", "praos") {
 			continue
 		}
 		t.Run(e.Name, func(t *testing.T) {

@@ -128,7 +128,7 @@ func monitored(t *testing.T, run func(uint64) *sim.Report, seed uint64) (report 
 func TestMonitorChangesNoRun(t *testing.T) {
 	for protocol, plain := range bothKinds() {
 		names := []string{"delays", "quorums"}
-		if long.Wide() {
+		if long.Slow.Wide() {
 			names = append(names, "adversary", "everything", "twins", "slow links", "stake: inclusion")
 		}
 		for _, name := range append(names, inOrder(plain.Latencies())[0]) {

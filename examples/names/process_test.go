@@ -155,7 +155,7 @@ func (p *process) scheduleUpgrade() uint64 {
 }
 
 func TestLifeCycle(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Minute) // a cold cache has to compile the testnet
 	defer cancel()
 	first, next, faulty := buildReleases(ctx, t)

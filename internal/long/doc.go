@@ -12,6 +12,10 @@
 //
 //	SYNOD_WIDE=1 go test -tags wide ./...
 //
+// The gate sets SYNOD_WIDE=gate, under which a test that asks [Slow] keeps its quick form:
+//
+//	long.Slow.SkipUnlessWide(t)
+//
 // The long form contains the wide one.
 // A check that could run for a second or for an hour asks for its size here and
 // is short unless told otherwise:

@@ -21,6 +21,7 @@ func TestWide(t *testing.T) {
 		{"", "false", false, 1},
 		{"0", "false", false, 1},
 		{"1", "false", true, 2},
+		{"gate", "false", true, 2},
 		{"", "true", true, 3},
 	} {
 		t.Setenv("SYNOD_WIDE", c.variable)
@@ -41,5 +42,23 @@ func TestWide(t *testing.T) {
 
 func TestWideRefusesOtherValues(t *testing.T) {
 	t.Setenv("SYNOD_WIDE", "yes")
-	require.PanicsWithValue(t, `long: SYNOD_WIDE is "yes" instead of 0 or 1`, func() { long.Wide() })
+	require.PanicsWithValue(t, `long: SYNOD_WIDE is "yes" instead of 0, 1 or gate`, func() { long.Wide() })
+}
+
+func TestGateLeavesSlowTestsQuick(t *testing.T) {
+	if long.On() {
+		t.Skip("-long widens every test")
+	}
+	for variable, wide := range map[string]bool{"0": false, "gate": false, "1": true} {
+		t.Setenv("SYNOD_WIDE", variable)
+		require.Equal(t, wide, long.Slow.Runs("zab", "raft"), variable)
+		require.Equal(t, wide, long.Slow.Width(1, 2) == 2, variable)
+
+		ran := false
+		t.Run("skip", func(t *testing.T) {
+			long.Slow.SkipUnlessWide(t)
+			ran = true
+		})
+		require.Equal(t, wide, ran, variable)
+	}
 }

@@ -46,7 +46,7 @@ func (c *paddedCluster) elect(right, wrong []int, faulty ...int) {
 }
 
 func TestDAGNodeWithOtherValidatorsStops(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	for name, test := range map[string]struct {
 		right, wrong []int
 		connected    bool

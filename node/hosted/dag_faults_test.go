@@ -81,7 +81,7 @@ func (a *orderCounter) Apply(ctx context.Context, d consensus.Decided) (consensu
 // A Byzantine validator begins rounds without a pause, and proposes more than the blocks can hold.
 // Under version 3 of the rules a batch can then expire: see TestWeightedDAGLosesNoTransaction.
 func TestDAGDropsNothingThatItHasOrdered(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	forDAGs(t, paddedPlan{}, func(t *testing.T, c *paddedCluster) {
 		c.engine.Versions.Ceiling = new(uint32(2))
 		ordered := new(orderCounter)

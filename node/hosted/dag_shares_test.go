@@ -76,7 +76,7 @@ func (c *paddedCluster) storedBytes(i int) (sum int) {
 // Three keys with a billionth of the stake each stuff their batches. The network begins with version 2 of
 // the rules, and switches during a rolling restart.
 func TestLightSeatsTakeNoDAGBlocksAfterTheSwitch(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	const heavy = 250_000_000
 	forDAGs(t, paddedPlan{weights: []uint64{heavy, heavy, heavy, heavy, 1, 1, 1}, work: 12}, func(t *testing.T, c *paddedCluster) {
 		nonce := func(ctx context.Context) uint32 {
@@ -123,7 +123,7 @@ func TestNewDAGSharesBlocksByWeight(t *testing.T) {
 
 // Correct light members own no senders, and take no room from the others.
 func TestWeightedDAGFillsItsBlocks(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	plan := paddedPlan{weights: []uint64{400e6, 300e6, 200e6, 90e6, 10e6, 1, 1}, blockBytes: host.SlotBytesMax}
 	forDAGs(t, plan, func(t *testing.T, c *paddedCluster) {
 		c.Start(c.All()...)
@@ -138,7 +138,7 @@ func TestWeightedDAGFillsItsBlocks(t *testing.T) {
 // A hasty member can make a batch expire while it waits for room. Its senders' later transactions are then
 // ordered in vain, and all must be proposed again.
 func TestWeightedDAGLosesNoTransaction(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	forDAGs(t, paddedPlan{}, func(t *testing.T, c *paddedCluster) {
 		c.reconfigure(3, func(h *host.Config) { h.App, h.Work = junkProposer{h.App.(batchingApp)}, nil })
 		c.Start(c.All()...)

@@ -82,7 +82,7 @@ func TestDAGsPassASlowValidator(t *testing.T) {
 }
 
 func TestDAGThroughput(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	for _, row := range []struct {
 		paddedPlan
 		size, rate int

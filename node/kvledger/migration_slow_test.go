@@ -95,7 +95,7 @@ func (n *network) migrateSlowlyUnderRules1() {
 
 // Members that have timed the block hold up the round of a proposer that has not.
 func TestSlowMigrationAmongManyValidators(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	simulate(t, "tendermint", 13, firstRelease(), func(n *network) {
 		n.migrateSlowlyUnderRules1()
 		n.Timeout = 7 * migrationTime

@@ -69,7 +69,7 @@ func without[P any](f host.Family[P], name string) host.Protocol {
 // The proof of the checkpoint's last block has the votes for a descendant, which the restore loses. The
 // members first run without finalizing, so that they then commit several blocks at once.
 func TestAllMembersRestartFromInsideACommitOfSeveralBlocks(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	const pending = 8 // blocks in the commit
 	open := func(_ context.Context, g chain.Genesis, _ store.Store) (core.Config, error) { return core.NewConfig(g) }
 	skewed := []uint64{1, 2, 6, 9}

@@ -231,13 +231,13 @@ func TestATornWriteIsNoCorruption(t *testing.T) {
 		}
 		s := newLastSync(t, values...)
 		require.NotEqual(t, otherNumber, s.number)
-		step := (s.to-s.from)/long.N(long.Width(300, 3000), 100_000) | 1 // odd, so that it meets all places in a sector
+		step := (s.to-s.from)/long.N(long.Slow.Width(300, 3000), 100_000) | 1 // odd, so that it meets all places in a sector
 		for _, name := range slices.Sorted(maps.Keys(shapes)) {
 			torn := func(at int) []byte { return shapes[name](r, s, slices.Clone(s.log), at) }
 			for at := s.to - 1; at >= s.from; at -= step {
 				require.NoError(t, checkLogsOf(s.torn(t, torn(at))), "%s, at %d of %v", name, at, sizes)
 			}
-			if s.to > logBlockBytes && !long.Wide() { // pebble takes long over a large invalid chunk
+			if s.to > logBlockBytes && !long.Slow.Wide() { // pebble takes long over a large invalid chunk
 				continue
 			}
 			for _, at := range []int{s.from, s.from + 2, pageBytes + 100, s.to - 1} {

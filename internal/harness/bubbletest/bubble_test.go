@@ -60,7 +60,7 @@ func faults(quick bool) (all []bubbletest.Fault) {
 func TestChainsSurviveFaults(t *testing.T) {
 	const quick = "tendermint"
 	for _, protocol := range builtin.Catalog() {
-		if !long.Runs(protocol.Name, quick) {
+		if !long.Slow.Runs(protocol.Name, quick) {
 			continue
 		}
 		inBubble(t, protocol.Name, func(t *testing.T) {

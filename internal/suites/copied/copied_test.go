@@ -24,7 +24,7 @@ const (
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 func TestInvitedFoldersWorkWhenCopied(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	for _, name := range copyable(t, "../../..") {
 		t.Run(name, func(t *testing.T) {
 			m := newModule(t)

@@ -14,7 +14,7 @@ import (
 
 // The bug, the lines of the report and the command that replays it are read from the guide.
 func TestQuorumGuideShowsTheReportOfItsBug(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	m := newModule(t)
 	guide, err := os.ReadFile(filepath.Join(m.clone, "docs/guides/write-a-quorum-protocol.md"))
 	require.NoError(t, err)

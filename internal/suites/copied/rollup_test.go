@@ -13,7 +13,7 @@ import (
 )
 
 func TestRollupAnswersUnderFaultsAndFailsWithAPlantedPanic(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	m := newModule(t)
 	dir, bin := m.install("rollup"), t.TempDir()
 	runTestnet := func() error {

@@ -49,7 +49,7 @@ func TestCostsStayLevel(t *testing.T) {
 		{"memory/service/raft", 8, serviceMemory("raft"), memory},
 		{"memory/service/tendermint", 8, serviceMemory("tendermint"), memory},
 	} {
-		if !long.Runs(row.name, "age/tendermint", "age/mysticeti", "state/cache", "state/export", "state/sync", "backlog/heavy/mysticeti") {
+		if !long.Slow.Runs(row.name, "age/tendermint", "age/mysticeti", "state/cache", "state/export", "state/sync", "backlog/heavy/mysticeti") {
 			continue
 		}
 		t.Run(row.name, func(t *testing.T) {

@@ -155,7 +155,7 @@ func TestDownloadResumesFarIntoAState(t *testing.T) {
 
 // Turns start short again, and the next peer offers another state.
 func TestInterruptedDownloadFinishesAmongSeveralPeers(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	resumeDownload(t, 3, 3)
 }
 

@@ -50,7 +50,7 @@ func (s withheldStream) Read(b []byte) (int, error) {
 // choose them as relays. Both then withhold all votes.
 func TestRelaysThatWithholdStallNoChain(t *testing.T) {
 	for _, protocol := range []string{"tendermint", "jolteon", "mysticeti", "bullshark", "icc", "algorand", "grandpa"} {
-		if !long.Runs(protocol, "tendermint", "jolteon") {
+		if !long.Slow.Runs(protocol, "tendermint", "jolteon") {
 			continue
 		}
 		t.Run(protocol, func(t *testing.T) {

@@ -110,7 +110,7 @@ func TestFinalityOverrulesABetterChain(t *testing.T) {
 
 // Both branches exceed chain selection's memory and a batch of the store.
 func TestPartitionHealsAcrossLargeBranches(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	forking(t, "praos gasper", plan{validators: 2}, 1, func(t *testing.T, c *cluster) {
 		c.split(1)
 		c.padding, c.Timeout = 1_000_000, 5*time.Minute

@@ -60,7 +60,7 @@ func copyOfFolder(t *testing.T, dir string) string {
 }
 
 func TestExclusiveSignerRefusesCopies(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	t.Parallel()
 	for _, protocol := range []string{"tendermint", "leaderschedule", "raft"} {
 		if long.Runs(protocol, "tendermint") {

@@ -46,7 +46,7 @@ func TestSimulationDependsOnTheSeedAlone(t *testing.T) {
 func TestEveryProtocolExplainsAStall(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range cointest.App().Protocols {
-		if !long.Runs(protocol.Name, "tendermint", "praos") {
+		if !long.Slow.Runs(protocol.Name, "tendermint", "praos") {
 			continue
 		}
 		t.Run(protocol.Name, func(t *testing.T) {

@@ -203,7 +203,7 @@ func TestFileOfAnInterruptedEncryptionIsNoAccount(t *testing.T) {
 }
 
 func TestEncryptedKeySignsOnlyWithItsPassphrase(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	u := newWalletUser(t)
 	plain, signed := u.read(aliceFile), u.ok(signOffline)
 	u.write("right", "correct horse \r\n")
@@ -231,7 +231,7 @@ func TestEncryptedKeySignsOnlyWithItsPassphrase(t *testing.T) {
 }
 
 func TestPassphraseIsChangedAndRemoved(t *testing.T) {
-	long.SkipUnlessWide(t)
+	long.Slow.SkipUnlessWide(t)
 	u := newWalletUser(t)
 	u.write("old", "one")
 	u.write("new", "two")

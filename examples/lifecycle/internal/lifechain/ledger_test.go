@@ -40,7 +40,7 @@ func campaign(t *testing.T, c ledger, format string, args ...any) (string, error
 
 func TestEveryProtocolLives(t *testing.T) {
 	for _, e := range builtin.Catalog() {
-		if !long.Runs(e.Name, "raft", "jolteon") {
+		if !long.Slow.Runs(e.Name, "raft", "jolteon") {
 			continue
 		}
 		if !long.On() && !slices.Contains([]string{"leaderschedule", "raft", "jolteon", "gasper", "mysticeti"}, e.Name) {
@@ -56,6 +56,7 @@ func TestEveryProtocolLives(t *testing.T) {
 }
 
 func TestPeersAndLiars(t *testing.T) {
+	long.Slow.SkipUnlessWide(t)
 	for args, want := range map[string]string{
 		"peers/tendermint --seed 1 --episodes 2": "a peer that serves",
 		"peers/tendermint --seed 2 --episodes 2": "a peer that serves",
