@@ -129,9 +129,6 @@ func TestKubernetes(t *testing.T) {
 		project(t, k, pod.Volumes[0].Projected, filepath.Join(c.root, node.VolumeMounts[0].MountPath))
 		containers = append(containers, c)
 	}
-	// The first pod has the arguments of v0.9.0, so only its host name can tell it its DNS name.
-	flag := slices.Index(containers[0].args, "--http-host")
-	containers[0].args = slices.Delete(containers[0].args, flag, flag+2)
 	runContainers(t, containers, "no-http")
 	for _, c := range containers[:2] {
 		run(t, "nsenter", containers[4].command("status", "--node", fmt.Sprint(c.host, ":", c.port))...)
