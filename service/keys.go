@@ -17,6 +17,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/internal/durable"
+	"github.com/synodkit/synod/internal/secrets"
 	"github.com/synodkit/synod/internal/textfile"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/store/pebble"
@@ -33,7 +34,8 @@ const (
 )
 
 // Init creates a directory with a new key, unless it has one, and returns the key's ID. Members list
-// each other by these IDs. The file "key" in it holds the secret seed in hexadecimal.
+// each other by these IDs. The file "key" in it holds the secret seed in hexadecimal, and a rule in the
+// directory's .gitignore keeps that file out of Git.
 func Init(dir string) (ID, error) {
 	key, err := loadKey(dir)
 	if err != nil {
@@ -96,6 +98,9 @@ func createKey(dir string) error {
 		return err
 	}
 	if err := durable.MakeDir(dir); err != nil {
+		return err
+	}
+	if err := secrets.HideFromGit(filepath.Join(dir, keyFile)); err != nil {
 		return err
 	}
 	return createFile(dir, keyFile, fmt.Appendf(nil, "%x\n", private.Seed()))

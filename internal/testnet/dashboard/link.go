@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/synodkit/synod/internal/durable"
 	"github.com/synodkit/synod/internal/secretfile"
+	"github.com/synodkit/synod/internal/secrets"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 )
@@ -31,7 +31,7 @@ func KeepSecret(dir string) (string, error) {
 	if held, err := secretfile.Read(path); err == nil && len(held) >= secretLengthMin && looksLikeSecret(held) {
 		return held, nil
 	}
-	return fresh, durable.Replace(path, []byte(fresh+"\n"), 0o600)
+	return fresh, secrets.Replace(path, []byte(fresh+"\n"))
 }
 
 func looksLikeSecret(text string) bool { return text != "" && strings.Trim(text, secretAlphabet) == "" }

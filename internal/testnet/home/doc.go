@@ -10,6 +10,7 @@
 //	D/accounts/<name>.key             mode 0600
 //	D/load.key                        mode 0600: the accounts of a load generator follow from it
 //	D/dashboard.secret                mode 0600: up writes it, and prints it in the dashboard's link
+//	D/.gitignore                      hides all of D; each folder with keys also has one that hides those
 //	D/node<i>/config.json             see [NodeConfig]
 //	D/node<i>/genesis.cbor            the same genesis
 //	D/node<i>/leader.key, host.key    mode 0600: signs blocks, identifies the libp2p host

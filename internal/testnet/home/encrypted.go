@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/internal/durable"
+	"github.com/synodkit/synod/internal/secrets"
 )
 
 // encryptedMark begins the file of an encrypted key. The public key ends that line, and the ciphertext follows.
@@ -60,7 +60,7 @@ func RewriteKey(path string, key sign.PrivateKey) error {
 	if err != nil {
 		return err
 	}
-	return durable.Replace(target, KeyText(key), 0o600)
+	return secrets.Replace(target, KeyText(key))
 }
 
 // KeyText returns the content of a key's file.

@@ -32,7 +32,6 @@ const (
 	seedMark       = "seed " // a nonce that starts so tells which seed made the keys
 	accountsFolder = "accounts"
 	keySuffix      = ".key"
-	ignoreFile     = ".gitignore"
 )
 
 // Home is a network: its genesis, every node's keys and the funded accounts' keys, and where they are kept.

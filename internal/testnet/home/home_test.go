@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/durable"
+	"github.com/synodkit/synod/internal/secrets"
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
@@ -123,10 +124,11 @@ func TestInterrupted(t *testing.T) {
 
 // written lists the files of a network of two nodes in the order in which Create writes them.
 func written(h Home) []string {
-	out := []string{ignoreFile}
+	out := []string{secrets.IgnoreFile}
 	for i := range h.Nodes {
-		out = append(out, NodeName(i)+"/"+LeaderFile, NodeName(i)+"/"+HostFile)
+		out = append(out, NodeName(i)+"/"+secrets.IgnoreFile, NodeName(i)+"/"+LeaderFile, NodeName(i)+"/"+HostFile)
 	}
+	out = append(out, accountsFolder+"/"+secrets.IgnoreFile)
 	for _, a := range h.Accounts {
 		out = append(out, AccountFile("", a.Name))
 	}
