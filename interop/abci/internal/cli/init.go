@@ -66,6 +66,9 @@ func (o initOptions) run(c *cobra.Command, protocols catalog.Catalog) (err error
 	} else {
 		err = o.initSDK(c.Context())
 	}
+	if err == nil {
+		err = o.hideSecrets()
+	}
 	for i := range o.nodes() {
 		if err != nil {
 			_ = os.RemoveAll(o.nodeHome(i)) // so that the command can be repeated
