@@ -12,8 +12,6 @@ import (
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
-const initNodes = 4 // the fewest with which Tendermint survives a failure
-
 // applyDefaults checks and completes the program's own defaults, and puts its default protocol first.
 func (a *App) applyDefaults() error {
 	if a.network != "" {
@@ -26,7 +24,6 @@ func (a *App) applyDefaults() error {
 	}
 	a.UnnamedProtocol = cmp.Or(a.Defaults.Consensus, a.Protocols[0].Name)
 	a.Defaults.Consensus = cmp.Or(a.Defaults.Consensus, defaultProtocol(a.Protocols.Names()))
-	a.Defaults.InitNodes = cmp.Or(a.Defaults.InitNodes, initNodes)
 	a.Defaults.Image = cmp.Or(a.Defaults.Image, a.Name+":local")
 	first, err := a.Protocols.Lookup(a.Defaults.Consensus)
 	if err != nil {

@@ -6,7 +6,7 @@ type Defaults struct {
 	// Consensus is the protocol of new networks, and must be among Ledger.Protocols. The default is
 	// Tendermint, or the first of Ledger.Protocols if they do not begin with the whole built-in catalog.
 	Consensus string
-	// InitNodes is the number of validators that init creates. The default is 4.
+	// InitNodes is the number of validators that init creates. The default is 4, and 5 under Snowman.
 	InitNodes int
 	// Image is the container image in the files of init --deploy. The default is Ledger.Name with the tag "local".
 	Image string
