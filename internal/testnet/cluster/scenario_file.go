@@ -7,12 +7,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"slices"
-	"sort"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/synodkit/synod/internal/textfile"
 )
@@ -79,33 +77,16 @@ func document(raw []byte) (*yaml.Node, error) {
 	for i := range lines {
 		lines[i] = bytes.TrimRight(lines[i], " \t\r") // YAML refuses a tab on an empty line
 	}
+	separateComments(lines)
 	d := yaml.NewDecoder(bytes.NewReader(bytes.Join(lines, []byte("\n"))))
 	var first, second yaml.Node
 	if err := d.Decode(&first); errors.Is(err, io.EOF) {
 		return nil, errors.New("line 1: the file is empty: want a list of steps")
 	} else if err != nil {
-		return nil, withLine(err, lines)
+		return nil, withLine(syntaxErrorOf(err), lines)
 	}
 	if err := d.Decode(&second); !errors.Is(err, io.EOF) {
 		return nil, cmp.Or(err, fmt.Errorf("line %d: a second document: want one scenario per file", second.Line))
 	}
 	return first.Content[0], nil
-}
-
-// withLine finds the line of a syntax error as the shortest part of the file that has the same
-// error. The parser names no line for some errors, and the start of the enclosing block for others.
-func withLine(err error, lines [][]byte) error {
-	at := sort.Search(len(lines)-1, func(i int) bool {
-		partial := yaml.Unmarshal(bytes.Join(lines[:i+1], []byte("\n")), new(yaml.Node))
-		return partial != nil && partial.Error() == err.Error()
-	})
-	problem := regexp.MustCompile(`^yaml: (line \d+: )?`).ReplaceAllString(err.Error(), "")
-	if bytes.HasPrefix(bytes.TrimLeft(lines[at], " "), []byte("\t")) {
-		problem = "indent with spaces, not tabs"
-	}
-	// One that is pasted from a web page is invisible, and the parser may stumble only on a later line.
-	if i := slices.IndexFunc(lines[:at+1], func(line []byte) bool { return bytes.ContainsRune(line, '\u00a0') }); i >= 0 {
-		problem += fmt.Sprintf("; line %d has a no-break space, which is no space to YAML", i+1)
-	}
-	return fmt.Errorf("line %d: %.60q: %s", at+1, lines[at], problem)
 }

@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/testnet/app"
@@ -35,4 +37,26 @@ func TestInvisibleMistakesInAScenarioAreNamed(t *testing.T) {
 	}
 	_, err := parseScenario("s.yaml", []byte("\ufeffsteps:\r\n\t\r\n- heal \r\n"), nil)
 	require.NoError(t, err)
+}
+
+func TestSyntaxErrorsNameTheLineOfTheMistake(t *testing.T) {
+	for text, want := range map[string]string{
+		"nodes: 2\nsteps\n  - heal:\n  - heal\n":                                  `line 2: "steps": could not find expected ':'`,
+		"nodes: 2\nsteps:\n  - wait: \"1s\n  - heal\n  - heal\n":                  `line 3: "  - wait: \"1s": found unexpected end of stream`,
+		"nodes: 2\nsteps:\n  - kill: [0, 1\n  - heal\n  - heal\n":                 `line 3: "  - kill: [0, 1": did not find expected ',' or ']'`,
+		"nodes: 2\nsteps:\n  - {kill: 0\n  - heal:\n  - heal\n  - tx: |\n    a\n": `line 3: "  - {kill: 0": did not find expected ',' or '}'`,
+		"{\n \"nodes\": 2,\n \"slot\": \"1s\" \"steps\": [],\n \"a\": 1}":         `line 3: `,
+	} {
+		for _, saved := range []string{text, "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n")} {
+			_, err := parseScenario("s.yaml", []byte(saved), nil)
+			assert.ErrorContains(t, err, "s.yaml: "+want)
+		}
+	}
+}
+
+func TestCommentNeedsNoSpaceBehindABracketOrAQuote(t *testing.T) {
+	file, err := parseScenario("s.yaml", []byte("slot: \"é]#1\"# one\nsteps: [heal]#two\n"), []string{"slot"})
+	require.NoError(t, err)
+	require.Equal(t, "é]#1", file.Settings[0].Text())
+	require.Equal(t, "[heal]", file.steps.summary())
 }
