@@ -157,6 +157,9 @@ func TestCompose(t *testing.T) {
 	}
 	require.Contains(t, hashes(dir), "node4 ")
 	require.Equal(t, hashes(dir), hashes(copied))
+	refusal, err := exec.Command("docker-compose", "--file", filepath.Join(copied, "compose.yaml"), "-p", "rehearsal", "config").CombinedOutput()
+	require.Error(t, err, "a rehearsal would mount the live folders")
+	require.Contains(t, string(refusal), filepath.Join(dir, "project-rehearsal"))
 
 	project := decode[struct {
 		Services map[string]struct {

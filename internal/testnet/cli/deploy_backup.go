@@ -13,11 +13,12 @@ import (
 )
 
 // savedName returns the name of a deployment file in a backup.
-func savedName(target string) string {
-	if target == Compose { // which finds its file by name, and one from v0.9.0 or before would mount the backup into the live containers
-		return target + ".yaml.saved"
+func savedName(name string) string {
+	// Compose finds its file by name, and one from v0.9.0 or before would mount the backup into the live containers.
+	if name == Compose+".yaml" {
+		return name + ".saved"
 	}
-	return target + ".yaml" // it holds keys, and the ignore files of released projects know only this name
+	return name
 }
 
 // saveDeployments copies the deployment files of a network, which no command writes again. A failure is only a
@@ -25,14 +26,13 @@ func savedName(target string) string {
 func (o backupOptions) saveDeployments(to string) {
 	d, _ := readDeployment(o.home) // a file with a mistake is saved too
 	d.warnIfMoved(o.warn)
-	for _, target := range []string{Compose, Kubernetes} {
-		name := target + ".yaml"
+	for _, name := range append(projectFiles(o.home), Compose+".yaml", Kubernetes+".yaml") {
 		text, err := os.ReadFile(filepath.Join(o.home, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err == nil {
-			err = writePrivate(filepath.Join(to, savedName(target)), text)
+			err = writePrivate(filepath.Join(to, savedName(name)), text)
 		}
 		if err != nil {
 			o.warn("this backup lacks %s: %v", name, err)

@@ -11,7 +11,7 @@ import (
 	"regexp"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/internal/durable"
+	"github.com/synodkit/synod/internal/secrets"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/textfile"
 )
@@ -44,5 +44,5 @@ func refreshManifests(dir string, g chain.Genesis) (string, error) {
 	}
 	text = bytes.ReplaceAll(text, entry[1], base64.StdEncoding.AppendEncode(nil, g.Bytes()))
 	text = bytes.ReplaceAll(text, []byte(old.Hash().String()), []byte(g.Hash().String())) // in each config.json
-	return path, durable.Replace(path, text, 0o600)
+	return path, secrets.Replace(path, text)
 }
