@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/synodkit/synod/internal/keyclaim"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/service/internal/striped"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/stm/persist"
@@ -97,6 +98,9 @@ func newDiskState(v *diskVersion) diskState {
 func OpenDiskMap(ctx context.Context, st store.Store, name string) (*DiskMap, error) {
 	if err := checkName("the name of a DiskMap", name); err != nil {
 		return nil, err
+	}
+	if err := process.CheckStore(st); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	// Opening finishes an interrupted write and deletes what readers need, so it would harm a replica that uses the map.
 	keys, err := keyclaim.Take(ctx, st, "a DiskMap", diskMapKeys(st, name).prefix)

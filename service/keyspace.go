@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"errors"
 	"iter"
 
 	"github.com/synodkit/synod/store"
@@ -26,13 +25,7 @@ func (k keyspace) Apply(ctx context.Context, b *store.Batch, d store.Durability)
 	return k.part().Apply(ctx, b, d)
 }
 
-// DiskSpace implements disk if the store does.
-func (k keyspace) DiskSpace() (free, total uint64, err error) {
-	if d, ok := k.store.(disk); ok {
-		return d.DiskSpace()
-	}
-	return 0, 0, errors.ErrUnsupported
-}
+func (k keyspace) Disk() *store.Disk { return k.store.Disk() }
 
 // Close leaves the store to its owner.
 func (keyspace) Close() error { return nil }

@@ -37,6 +37,11 @@
 // modules were given, and follows Under. The check does not look inside a program's own wrapper, so wrap a store once and
 // pass the result to all modules.
 //
+// # Wrappers
+//
+// To count or delay writes, embed a [Store] in a struct and replace Apply. The wrapper keeps the store's [Disk], and
+// with it the guards of a node or a service.
+//
 // # Checkpoints
 //
 // [WriteCheckpoint] streams a snapshot of a store that is in use, [VerifyCheckpoint] checks one, and

@@ -39,6 +39,9 @@ func (m *Memory) image() Image {
 // open.
 func (m *Memory) Reopen() *Memory { return newMemory(m.image()) }
 
+// Disk implements Store. It returns nil.
+func (m *Memory) Disk() *Disk { return nil }
+
 // Get implements Store.
 func (m *Memory) Get(key []byte) ([]byte, error) {
 	if m.closed.Load() {

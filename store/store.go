@@ -29,6 +29,11 @@ type Store interface {
 	// takes effect. The batch is frozen.
 	Apply(ctx context.Context, b *Batch, d Durability) (*Ticket, error)
 
+	// Disk describes the disk that keeps the store's writes, or returns nil if there is none. A wrapper that embeds a
+	// Store needs nothing further, and any other returns the inner store's result. A wrapper that keeps writes to
+	// itself must return nil, or the inner store would afterwards look like an older copy. The caller may change the result.
+	Disk() *Disk
+
 	// Close finishes what is queued and releases everything; later calls return ErrClosed. Closing again does nothing. It
 	// waits for running Scans, which end with ErrClosed at their next step: do not call it from inside one.
 	Close() error

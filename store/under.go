@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/stm"
 )
 
 // PrefixBytesMax bounds the prefix of [Under]. The prefixes of nested calls count together.
@@ -35,9 +34,6 @@ func Under(st Store, prefix string) Store {
 	if p.depth > PrefixBytesMax {
 		panic(fmt.Sprintf("store: Under: the prefix %q makes %d bytes, limit is %d", prefix, p.depth, PrefixBytesMax))
 	}
-	if files, ok := st.(fileStore); ok {
-		return &partOnDisk{p, files}
-	}
 	return p
 }
 
@@ -49,19 +45,6 @@ type part struct {
 	closed atomic.Bool
 
 	finish atomic.Pointer[func() error] // waits until the batches that were only Queued are Visible
-}
-
-// fileStore is what nodes and services ask of a store on disk, such as pebble's. They act on the mere presence
-// of these methods, so a part has them only if its parent does.
-type fileStore interface {
-	Dir() string
-	Failed(*stm.Tx) error
-	Reclaim(context.Context) error
-}
-
-type partOnDisk struct {
-	*part
-	fileStore
 }
 
 func (p *part) prefixBytes() int { return p.depth }
@@ -164,12 +147,4 @@ func awaitVisible(ctx context.Context, st Store) error {
 	return ticket.Wait(ctx)
 }
 
-// DiskSpace reports the parent's disk, or [errors.ErrUnsupported].
-func (p *part) DiskSpace() (free, total uint64, err error) {
-	if disk, ok := p.parent.(interface {
-		DiskSpace() (free, total uint64, err error)
-	}); ok {
-		return disk.DiskSpace()
-	}
-	return 0, 0, errors.ErrUnsupported
-}
+func (p *part) Disk() *Disk { return p.parent.Disk() }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/internal/ownguard"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -24,8 +23,11 @@ type storeGuard struct {
 //
 //go:noinline
 func openStoreGuard(ctx context.Context, c host.Config, key sign.PrivateKey) (*storeGuard, error) {
+	if err := process.CheckStore(c.Store); err != nil {
+		return nil, fmt.Errorf("bftchain: %w", err)
+	}
 	g := new(storeGuard)
-	if key.IsZero() || ownguard.IsSet(c.Store) {
+	if key.IsZero() || process.HasOwnGuard(c.Store) {
 		return g, nil
 	}
 	if err := store.CheckRestored(c.Store); err != nil { // such a store is older too, but this error names the missing step

@@ -13,7 +13,6 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
-	"github.com/synodkit/synod/internal/ownguard"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -119,7 +118,7 @@ func TestGuardWithOtherSettings(t *testing.T) {
 	olderStore()
 	p.ErrorIs(p.run(requireState), process.ErrStale)
 	p.ErrorIs(p.run(func(c *wordConfig) { c.VoteFrom = 9 }), process.ErrStale, "a forgotten VoteFrom lifts the guard")
-	p.NoError(p.run(func(c *wordConfig) { ownguard.Set(c.Store) }), "the program has its own guard")
+	p.NoError(p.run(func(c *wordConfig) { process.MarkOwnGuard(c.Store) }), "the program has its own guard")
 	p.NoError(os.RemoveAll(p.dir))
 	p.ErrorIs(p.run(), process.ErrStale)
 	p.ErrorIs(p.run(func(c *wordConfig) { p.NoError(store.BeginRestore(t.Context(), c.Store)) }), store.ErrRestoreIncomplete)
@@ -161,7 +160,7 @@ type locatedStore struct {
 	dir string
 }
 
-func (s locatedStore) Dir() string { return s.dir }
+func (s locatedStore) Disk() *store.Disk { return &store.Disk{Dir: s.dir} }
 
 func TestValidatorReturnsWithVoteFrom(t *testing.T) {
 	simulate(t, tendermint.Protocol(), time.Millisecond, func(w *network) {

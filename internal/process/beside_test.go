@@ -18,17 +18,17 @@ type storeIn struct {
 	dir string
 }
 
-func (s storeIn) Dir() string { return s.dir }
+func (s storeIn) Disk() *store.Disk { return &store.Disk{Dir: s.dir} }
 
 func TestPlaceOfTheDefaultGenerationFile(t *testing.T) {
 	parent := t.TempDir()
 	t.Chdir(parent)
 	require.NoError(t, os.Mkdir("db", 0o700))
 	for st, want := range map[store.Store]string{
-		store.NewMemory():         "",
-		storeIn{dir: ""}:          "",
-		storeIn{dir: "elsewhere"}: "",
-		storeIn{dir: "db/"}:       filepath.Join(parent, "db.generation", "generation-a%2Fb"),
+		store.NewMemory():                 "",
+		storeIn{dir: ""}:                  "",
+		storeIn{dir: "elsewhere"}:         "",
+		storeIn{store.NewMemory(), "db/"}: filepath.Join(parent, "db.generation", "generation-a%2Fb"),
 	} {
 		file, err := DefaultGenerationFile(st, "a/b")
 		require.NoError(t, err)
@@ -40,7 +40,7 @@ func TestPlaceOfTheDefaultGenerationFile(t *testing.T) {
 func TestOnlyAReadOnlyParentMovesTheGenerationFileIntoTheStore(t *testing.T) {
 	for cause, inside := range map[error]bool{syscall.EROFS: true, fs.ErrPermission: true, syscall.ENOSPC: false} {
 		dir := t.TempDir()
-		file, err := defaultGenerationFile(storeIn{dir: dir}, "a", func(path string) error { // permissions would not stop root
+		file, err := defaultGenerationFile(storeIn{store.NewMemory(), dir}, "a", func(path string) error { // permissions would not stop root
 			if filepath.Dir(path) != dir {
 				return &fs.PathError{Op: "mkdir", Path: path, Err: cause}
 			}
@@ -57,7 +57,7 @@ func TestOnlyAReadOnlyParentMovesTheGenerationFileIntoTheStore(t *testing.T) {
 }
 
 func TestTheGenerationFileStaysInsideWhenTheParentBecomesWritable(t *testing.T) {
-	st := storeIn{dir: t.TempDir()}
+	st := storeIn{store.NewMemory(), t.TempDir()}
 	inside, beside := filepath.Join(st.dir, ".generation"), st.dir+".generation"
 	for _, dir := range []string{inside, beside} { // with both, the inner one may have come with an older copy
 		require.NoError(t, os.Mkdir(dir, 0o700))
@@ -84,13 +84,8 @@ func TestTwoGuardsOfOneStoreNeverMakeItStale(t *testing.T) {
 	}
 }
 
-// partOf is what store.Under makes of a store on disk.
-type partOf struct{ storeIn }
-
-func (p partOf) Beneath() (any, string) { return p.storeIn, "second/" }
-
 func TestEachPartOfAStoreHasItsOwnGenerationFile(t *testing.T) {
-	file, err := DefaultGenerationFile(partOf{storeIn{dir: t.TempDir()}}, "a")
+	file, err := DefaultGenerationFile(store.Under(storeIn{store.NewMemory(), t.TempDir()}, "second/"), "a")
 	require.NoError(t, err)
 	require.Equal(t, "generation-second%2Fa", filepath.Base(file))
 }

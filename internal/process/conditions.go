@@ -19,11 +19,11 @@ import (
 // CheckDisk warns below 1 GiB, but not above a tenth of a small disk, and below 1% of a large one.
 // Otherwise, or if the store does not know its disk, it returns the zero Condition.
 func CheckDisk(st store.Store) health.Condition {
-	disk, ok := st.(health.Disk)
-	if !ok {
+	space := DiskOf(st).Space
+	if space == nil {
 		return health.Condition{}
 	}
-	free, total, err := disk.DiskSpace()
+	free, total, err := space()
 	if err != nil || free >= max(total/100, min(total/10, 1<<30)) { // a broken store ends the replica
 		return health.Condition{}
 	}

@@ -2,7 +2,7 @@
 // ABCI node: the [Guard] of its store, the conditions that all of them can have, the log of those
 // conditions, the consensus host's [Figures], and the addresses of peers in an [AddressFile].
 // [Attendance] says which validators take part, and [Dials] why configured peers are unreachable.
-// [WatchStore] stops a replica whose store has failed.
+// [WatchStore] stops a replica whose store has failed, and [CheckStore] refuses a store that hides its disk.
 //
 // # Order
 //

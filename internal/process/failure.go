@@ -8,13 +8,10 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// fallible is a store that tells when it has failed for good, as pebble's does.
-type fallible interface{ Failed(*stm.Tx) error }
-
 // StoreFailure returns why st has failed. It returns nil if st works, or does not tell.
 func StoreFailure(tx *stm.Tx, st store.Store) error {
-	if f, ok := st.(fallible); ok {
-		return f.Failed(tx)
+	if failed := DiskOf(st).Failed; failed != nil {
+		return failed(tx)
 	}
 	return nil
 }
@@ -22,13 +19,13 @@ func StoreFailure(tx *stm.Tx, st store.Store) error {
 // WatchStore starts a task that ends s as soon as st fails. A read or a background job can fail a store,
 // and a replica that has nothing to write would go on leading and looking healthy.
 func WatchStore(s *registry.Scope, st store.Store) {
-	f, ok := st.(fallible)
-	if !ok {
+	failed := DiskOf(st).Failed
+	if failed == nil {
 		return
 	}
 	s.Go("store failure", func(ctx context.Context) error {
 		return stm.Do(ctx, func(tx *stm.Tx) error {
-			failure := f.Failed(tx)
+			failure := failed(tx)
 			tx.Check(failure != nil)
 			return failure
 		})

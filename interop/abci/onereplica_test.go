@@ -264,7 +264,9 @@ type sharedDisk struct {
 	usedMiB atomic.Uint64
 }
 
-func (d *sharedDisk) DiskSpace() (free, total uint64, err error) {
+func (d *sharedDisk) Disk() *store.Disk { return &store.Disk{Space: d.space} }
+
+func (d *sharedDisk) space() (free, total uint64, err error) {
 	return (1000 - d.usedMiB.Load()) << 20, 1000 << 20, nil
 }
 

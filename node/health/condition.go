@@ -58,8 +58,3 @@ func (c Condition) Error() string {
 	}
 	return string(c.Kind) + ": " + c.Cause + "; " + c.Remedy
 }
-
-// Disk is implemented by a store that knows its disk's space, in bytes. A node needs it for [DiskFull].
-type Disk interface {
-	DiskSpace() (free, total uint64, err error)
-}

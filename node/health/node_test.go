@@ -24,7 +24,6 @@ import (
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
-	"github.com/synodkit/synod/store/pebble"
 )
 
 type (
@@ -238,9 +237,9 @@ type smallDisk struct {
 	free *uint64
 }
 
-var _ health.Disk = (*pebble.DB)(nil)
-
-func (d smallDisk) DiskSpace() (free, total uint64, err error) { return *d.free, 10 << 30, nil }
+func (d smallDisk) Disk() *store.Disk {
+	return &store.Disk{Space: func() (free, total uint64, err error) { return *d.free, 10 << 30, nil }}
+}
 
 func TestDiskNearlyFull(t *testing.T) {
 	simulate(t, "leaderschedule", 1, 0, func(n network) {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/origin"
-	"github.com/synodkit/synod/internal/ownguard"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/store"
 )
@@ -28,7 +27,7 @@ func OpenGuard(ctx context.Context, path string, st store.Store, validator sign.
 	if err := g.Advance(ctx); err != nil {
 		return nil, err
 	}
-	ownguard.Set(st)
+	process.MarkOwnGuard(st)
 	return &Guard{g}, nil
 }
 

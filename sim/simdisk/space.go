@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/synodkit/synod/store"
 )
 
 // Resize changes the capacity of a disk that was made with Config.CapacityBytes, also while a store is
@@ -23,6 +25,9 @@ func (d *Disk) Resize(ctx context.Context, capacityBytes int) error {
 }
 
 func (s *state) capacity(cfg *Config) int { return cmp.Or(s.resized, cfg.CapacityBytes) }
+
+// Disk implements store.Store.
+func (h *handle) Disk() *store.Disk { return &store.Disk{Space: h.DiskSpace} }
 
 // DiskSpace returns what is left of the disk's capacity, and that capacity. Without one it returns
 // errors.ErrUnsupported.

@@ -2,6 +2,7 @@ package pebble
 
 import (
 	"context"
+	"errors"
 	"iter"
 
 	"github.com/synodkit/synod/internal/ownguard"
@@ -12,15 +13,13 @@ import (
 
 // DB is an open store. It implements [store.Store].
 type DB struct {
-	impl databaseMethods
-	//lint:ignore U1000 package ownguard reaches it through a promoted method
-	guardMark
+	impl  databaseMethods
+	marks ownguard.Marks
 }
-
-type guardMark = ownguard.Mark
 
 // databaseMethods hides pebble's generic types, which every importer would otherwise compile again.
 type databaseMethods interface {
+	Disk() *store.Disk
 	Dir() string
 	Failed(tx *stm.Tx) error
 	Get(key []byte) ([]byte, error)
@@ -46,15 +45,23 @@ func Open(s *registry.Scope, dir string, cfg Config) (*DB, error) {
 	return &DB{impl: db}, nil
 }
 
-// Dir is the store's directory, with symbolic links resolved. By it, nodes find the place of their generation file: see
-// package node/recovery. A store that wraps this one should have the method too.
+// Disk implements [store.Store], with [DB.Dir], [DB.Failed], [DB.DiskSpace] and [DB.Reclaim].
+func (db *DB) Disk() *store.Disk { return db.impl.Disk() }
+
+// Dir is the store's directory, with symbolic links resolved.
 func (db *DB) Dir() string { return db.impl.Dir() }
 
 // Failed is the reason why the store has failed, or nil: something to wait for.
 func (db *DB) Failed(tx *stm.Tx) error { return db.impl.Failed(tx) }
 
 // Get implements [store.Store].
-func (db *DB) Get(key []byte) ([]byte, error) { return db.impl.Get(key) }
+func (db *DB) Get(key []byte) ([]byte, error) {
+	value, err := db.impl.Get(key)
+	if errors.Is(err, store.ErrNotFound) {
+		return nil, db.marks.Explain(key, err)
+	}
+	return value, err
+}
 
 // Scan implements [store.Store].
 func (db *DB) Scan(from, to []byte) iter.Seq2[store.Entry, error] { return db.impl.Scan(from, to) }

@@ -49,6 +49,10 @@ type database struct {
 
 var _ store.Store = (*database)(nil)
 
+func (db *database) Disk() *store.Disk {
+	return &store.Disk{Dir: db.dir, Failed: db.Failed, Space: db.space, Reclaim: db.Reclaim}
+}
+
 func (db *database) Dir() string { return db.dir }
 
 func (db *database) Failed(tx *stm.Tx) error { return db.failure.Get(tx) }

@@ -71,7 +71,7 @@ func TestSuiteUnderAPrefix(t *testing.T) {
 				return func() store.Store { return store.Under(db, c.Name+"/") }
 			})
 		}
-		require.Equal(t, db.Dir(), store.Under(db, "a/").(interface{ Dir() string }).Dir())
+		require.Equal(t, db.Dir(), store.Under(db, "a/").Disk().Dir)
 		return nil
 	}))
 }

@@ -45,6 +45,9 @@ func (v viewed) Apply(context.Context, *store.Batch, store.Durability) (*store.T
 	return nil, fmt.Errorf("pebble: %s is open for reading only", v.db.dir)
 }
 
+// Disk returns nil, because a view takes no writes to guard.
+func (viewed) Disk() *store.Disk { return nil }
+
 // Close does nothing, because View closes the store.
 func (viewed) Close() error { return nil }
 

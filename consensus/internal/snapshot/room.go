@@ -21,12 +21,10 @@ type shortage struct {
 // Room returns an error while the store's disk cannot hold the snapshot that was last offered. Call it on
 // the task that fetches.
 func (s *Store) Room(ctx context.Context) error {
-	disk, ok := s.store.(interface {
-		DiskSpace() (free, total uint64, err error)
-	})
+	disk := s.store.Disk()
 	need := s.lacking.bytes + s.lacking.bytes/16
-	if ok && env.Now(ctx).Before(s.lacking.until) {
-		if free, _, err := disk.DiskSpace(); err == nil && free < need {
+	if disk != nil && disk.Space != nil && env.Now(ctx).Before(s.lacking.until) {
+		if free, _, err := disk.Space(); err == nil && free < need {
 			return fmt.Errorf("snapshot: receiving it takes %d bytes, and the disk has %d free; enlarge the disk", need, free)
 		}
 	}

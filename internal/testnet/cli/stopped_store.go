@@ -142,6 +142,9 @@ func (s *onDemandStore) Apply(ctx context.Context, b *store.Batch, d store.Durab
 	return s.inner.Apply(ctx, b, d)
 }
 
+// Disk implements [store.Store]. It returns nil, because no node runs on this store, and the inner one changes.
+func (s *onDemandStore) Disk() *store.Disk { return nil }
+
 // Close implements [store.Store]. It also returns the error of a failed reopening.
 func (s *onDemandStore) Close() error {
 	s.mu.Lock()

@@ -3,17 +3,14 @@ package fault
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/synodkit/synod/internal/process"
-	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
-// Store returns st with the injector's faults.
+// Store returns st with the injector's faults. An injected failure shows at the next write.
 func (in *Injector) Store(st store.Store) store.Store { return faultyStore{st, in} }
 
 type faultyStore struct {
@@ -38,15 +35,4 @@ func (f faultyStore) Apply(ctx context.Context, b *store.Batch, d store.Durabili
 		}
 	}
 	return f.Store.Apply(ctx, b, d)
-}
-
-// Failed passes on the failure of the real store. An injected one shows at the next write.
-func (f faultyStore) Failed(tx *stm.Tx) error { return process.StoreFailure(tx, f.Store) }
-
-// DiskSpace implements health.Disk if the store does.
-func (f faultyStore) DiskSpace() (free, total uint64, err error) {
-	if disk, ok := f.Store.(health.Disk); ok {
-		return disk.DiskSpace()
-	}
-	return 0, 0, errors.ErrUnsupported
 }

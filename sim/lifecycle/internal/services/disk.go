@@ -25,13 +25,10 @@ func (d *disk) open(ctx context.Context) (_ store.Store, err error) {
 }
 
 func (d *disk) used() int {
-	space, ok := d.store.(interface {
-		DiskSpace() (free, total uint64, err error)
-	})
-	if !ok {
+	if d.store == nil {
 		return 0
 	}
-	free, total, _ := space.DiskSpace() // the figures also hold for a dead store
+	free, total, _ := d.store.Disk().Space() // the figures also hold for a dead store
 	return int(total - free)
 }
 
@@ -54,9 +51,11 @@ type sharedStore struct {
 	disk *disk
 }
 
-// DiskSpace always reports the size whose default reserve is options.Reserve, since a disk that fills
+func (s sharedStore) Disk() *store.Disk { return &store.Disk{Space: s.space} }
+
+// space always reports the size whose default reserve is options.Reserve, since a disk that fills
 // keeps its size. Until it fills, its free space is ample.
-func (s sharedStore) DiskSpace() (free, total uint64, err error) {
+func (s sharedStore) space() (free, total uint64, err error) {
 	d := s.disk
 	return uint64(max(cmp.Or(d.limit, diskBytes)-d.used(), 0)), uint64(10 * d.owner.w.Reserve), nil
 }
