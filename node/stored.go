@@ -19,16 +19,31 @@ func (e *Engine) InitStore(ctx context.Context, st store.Store, g chain.Genesis)
 // Name. The error matches [store.ErrNotFound] if no node has used st, and
 // [ErrIdentity] if st belongs to another genesis.
 func StoredConsensus(st store.Store, g chain.Genesis) (string, error) {
-	raw, err := st.Get([]byte(identityKey))
+	stored, err := readIdentity(st)
 	if err != nil {
-		return "", fmt.Errorf("node: reading the store's identity: %w", err)
-	}
-	var stored identity
-	if err := chain.Unmarshal(raw, &stored); err != nil {
-		return "", fmt.Errorf("node: the store's identity is corrupt: %w", err)
+		return "", err
 	}
 	if ours := g.Hash(); stored.Genesis != ours {
 		return "", &IdentityError{"genesis", ours.String(), stored.Genesis.String()}
 	}
 	return stored.Order, nil
+}
+
+// StoredGenesis returns the hash of the genesis that st is bound to. The error matches [store.ErrNotFound] if no
+// node has used st.
+func StoredGenesis(st store.Store) (chain.Hash, error) {
+	stored, err := readIdentity(st)
+	return stored.Genesis, err
+}
+
+func readIdentity(st store.Store) (identity, error) {
+	raw, err := st.Get([]byte(identityKey))
+	if err != nil {
+		return identity{}, fmt.Errorf("node: reading the store's identity: %w", err)
+	}
+	var stored identity
+	if err := chain.Unmarshal(raw, &stored); err != nil {
+		return identity{}, fmt.Errorf("node: the store's identity is corrupt: %w", err)
+	}
+	return stored, nil
 }

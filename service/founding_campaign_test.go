@@ -7,20 +7,24 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 )
 
 // TestHonestFoundings founds clusters in which nobody misbehaves, with settings that the other tests hold fixed.
 // Each founder and a client write as early as they can. Nobody may be refused, blamed or left behind, and all
-// must end with the same state. To repeat one seed, add -seeds 7-8.
+// must end with the same state. Only a store from before the founding is refused.
+// To repeat one seed, add -seeds 7-8.
 func TestHonestFoundings(t *testing.T) {
 	for seed := range long.Seeds(long.Width(8, 24), 600) {
 		plan := drawFounding(seed)
@@ -44,7 +48,7 @@ type foundingRun struct {
 
 func (r *foundingRun) run() {
 	r.net = simnet.New(simnet.Config{Latency: r.plan.latency, Jitter: r.plan.latency})
-	r.durable = r.plan.durable
+	r.durable, r.generations = r.plan.durable, process.MemoryFiles{}
 	if r.plan.restored {
 		r.backup = r.sole().backup()
 		r.config.Cluster = "restored"
@@ -57,6 +61,8 @@ func (r *foundingRun) run() {
 		running = running[:len(running)-1]
 	}
 
+	former := r.runFormerStores(running)
+
 	ctx, cancel := env.WithTimeout(r.ctx, r.plan.duration())
 	defer cancel()
 	r.NoError(registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
@@ -67,6 +73,39 @@ func (r *foundingRun) run() {
 		return nil
 	}))
 	r.expectOneCluster(running)
+	for i, m := range running {
+		if former[i] != nil {
+			m.stop()
+			m.disks[0] = former[i]
+			r.ErrorIs(m.start(), ErrDataLost, "the former store of %s", m.id)
+		}
+	}
+}
+
+// runFormerStores returns a disk for each founder with hasFormerStore. Its guard has counted further than most foundings do.
+func (r *foundingRun) runFormerStores(running []*testMember) []*simdisk.Disk {
+	disks := make([]*simdisk.Disk, len(running))
+	for i, m := range running {
+		if !r.plan.founders[i].hasFormerStore {
+			continue
+		}
+		disks[i] = simdisk.New(simdisk.Config{})
+		st, err := disks[i].Open(r.ctx)
+		r.NoError(err)
+		guard, err := process.OpenGuard(r.generations.Mount(r.ctx), process.GuardConfig{File: generationFile(".", m.id), Store: st, Key: generationKey})
+		r.NoError(err)
+		for range 100 {
+			r.NoError(guard.Advance(r.ctx))
+		}
+		r.NoError(st.Close())
+		r.sleep(time.Second)
+		r.deleteGenerationFile(m)
+	}
+	return disks
+}
+
+func (r *foundingRun) deleteGenerationFile(m *testMember) {
+	delete(r.generations, generationFile(".", m.id))
 }
 
 // live runs a founder through its kills. It returns once the founder's write is answered, and leaves it running.
@@ -90,6 +129,9 @@ func (r *foundingRun) live(ctx context.Context, m *testMember, plan founderPlan)
 			return err
 		}
 		r.NoError(second(killer.Wait(r.ctx)))
+		if k.losesFile {
+			r.deleteGenerationFile(m)
+		}
 		r.sleep(k.down)
 	}
 	count, err := r.startAndWrite(ctx, m)

@@ -31,19 +31,22 @@ type foundingSettings struct {
 }
 
 type founderPlan struct {
-	delay time.Duration
-	kills []founderKill
-	order []int // of its Peers
-	dead  []int // the founders for which it has an address that nobody answers
+	delay          time.Duration
+	kills          []founderKill
+	order          []int // of its Peers
+	hasFormerStore bool  // its key has run before, and the generation file was deleted for this founding
+	dead           []int // the founders for which it has an address that nobody answers
 
 	timeout, syncTime, keyRetention time.Duration
 	version                         uint64
 	commandBytes, snapshotEvery     int
+	uplink                          int // in bytes per second; 0 is unlimited
 }
 
 type founderKill struct {
 	after, down time.Duration
 	orderly     bool
+	losesFile   bool // its generation file is deleted while it is down
 }
 
 func oneOf[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
@@ -74,7 +77,20 @@ func drawFounding(seed uint64) (p foundingPlan) {
 			}
 		}
 	}
+	for i := range p.founders {
+		p.founders[i].drawSurroundings(r, p.timeout)
+	}
 	return p
+}
+
+// drawSurroundings draws the founder's link, and the fate of its generation file.
+func (f *founderPlan) drawSurroundings(r *rand.Rand, timeout time.Duration) {
+	bytesPerTimeout := oneOf(r, 0, 0, 32<<10, 256<<10)
+	f.uplink = int(float64(bytesPerTimeout) / timeout.Seconds())
+	f.hasFormerStore = r.IntN(4) == 0
+	for i := range f.kills {
+		f.kills[i].losesFile = r.IntN(2) == 0
+	}
 }
 
 func drawFounder(r *rand.Rand, size int, timeout time.Duration) founderPlan {
@@ -86,7 +102,7 @@ func drawFounder(r *rand.Rand, size int, timeout time.Duration) founderPlan {
 	}
 	for range oneOf(r, 0, 0, 1, 2) {
 		after := upToOneOf(r, 5*f.syncTime, 3*timeout, 30*timeout) // the first limit is within Open
-		f.kills = append(f.kills, founderKill{after, upToOneOf(r, timeout/10, 10*timeout), r.IntN(3) == 0})
+		f.kills = append(f.kills, founderKill{after: after, down: upToOneOf(r, timeout/10, 10*timeout), orderly: r.IntN(3) == 0})
 	}
 	return f
 }
@@ -109,6 +125,7 @@ func (p foundingPlan) duration() time.Duration {
 }
 
 func (f founderPlan) configure(m *testMember, founders []*testMember) {
+	m.uplink = f.uplink
 	c := &m.config
 	for _, i := range f.order {
 		address := string(founders[i].id)

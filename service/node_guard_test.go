@@ -122,6 +122,44 @@ func TestNewNodeGuardsAPebbleStoreByDefault(t *testing.T) {
 	require.ErrorIs(t, run("a"), stop, "a new cluster")
 }
 
+// startNode starts and stops the node "a" on a Pebble store behind a wrapper.
+func startNode(t *testing.T, dir string, wrap func(store.Store) store.Store) error {
+	return registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		defer s.Stop()
+		db, err := pebble.Open(s, dir, pebble.Config{})
+		require.NoError(t, err)
+		network, err := simnet.New(simnet.Config{}).Join(ctx, "a", simnet.NodeConfig{})
+		require.NoError(t, err)
+		_, err = NewNode(ctx, s, NodeConfig{Network: network, Store: wrap(db)})
+		return err
+	})
+}
+
+func TestRenamingWrappersHaveTheirOwnGuards(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "db")
+	start := func(prefix string) error {
+		return startNode(t, dir, func(st store.Store) store.Store { return struct{ store.Store }{store.Under(st, prefix)} })
+	}
+	for _, prefix := range []string{"a/", "b/", "b/", "a/"} {
+		require.NoError(t, start(prefix))
+	}
+	require.NoError(t, os.RemoveAll(dir))
+	err := start("b/")
+	require.ErrorIs(t, err, ErrDataLost)
+	require.ErrorContains(t, err, process.CopiedInRemedy)
+}
+
+// withDir names a directory by a method that no guard calls.
+type withDir struct{ *store.Memory }
+
+func (withDir) Dir() string { return "db" }
+
+func TestAStoreWithDirButNoDiskIsRefused(t *testing.T) {
+	st := withDir{store.NewMemory()}
+	require.ErrorIs(t, startNode(t, t.TempDir(), func(store.Store) store.Store { return st }), ErrConfig)
+	require.ErrorIs(t, second(OpenDiskMap(t.Context(), st, "")), ErrConfig)
+}
+
 func kindsOf(s Status) (kinds []health.Kind) {
 	for _, c := range s.Conditions {
 		kinds = append(kinds, c.Kind)

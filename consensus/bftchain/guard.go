@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/process"
@@ -22,7 +23,7 @@ type storeGuard struct {
 // openStoreGuard refuses a stale store. It writes nothing to the store, so that an empty one can still be restored.
 //
 //go:noinline
-func openStoreGuard(ctx context.Context, c host.Config, key sign.PrivateKey) (*storeGuard, error) {
+func openStoreGuard(ctx context.Context, c host.Config, genesis chain.Genesis, key sign.PrivateKey) (*storeGuard, error) {
 	if err := process.CheckStore(c.Store); err != nil {
 		return nil, fmt.Errorf("bftchain: %w", err)
 	}
@@ -37,7 +38,9 @@ func openStoreGuard(ctx context.Context, c host.Config, key sign.PrivateKey) (*s
 	if file == "" {
 		return g, err
 	}
-	config := process.GuardConfig{File: file, Store: c.Store, Key: process.ValidatorKey(key.Public()), Returning: c.VoteFrom != 0}
+	config := process.GuardConfig{
+		File: file, Store: c.Store, Key: process.ValidatorKey(key.Public()), Genesis: genesis.Hash(), Returning: c.VoteFrom != 0,
+	}
 	// The replica may yet refuse a store without a generation as empty. If such starts counted, they could make
 	// the right store look stale.
 	if _, err := c.Store.Get([]byte(config.Key)); c.RequireState && c.VoteFrom == 0 && errors.Is(err, store.ErrNotFound) {
@@ -46,7 +49,8 @@ func openStoreGuard(ctx context.Context, c host.Config, key sign.PrivateKey) (*s
 	g.guard, err = process.OpenGuard(ctx, config)
 	if errors.Is(err, process.ErrStale) {
 		err = fmt.Errorf("%w; put back the store that the node last ran with; if that store is lost, delete that file and "+
-			"set VoteFrom for one start; delete the file without VoteFrom only to begin a new network", err)
+			"set VoteFrom for one start; %s; otherwise delete it without VoteFrom only if the key has never signed with this genesis",
+			err, process.CopiedInRemedy)
 	}
 	if err != nil {
 		return nil, err

@@ -140,6 +140,27 @@ func TestEachPartOfAStoreHasItsOwnGeneration(t *testing.T) {
 	p.ErrorIs(p.run(under("a/")), process.ErrStale)
 }
 
+func TestANewNetworkMayBeginAtAnOldPath(t *testing.T) {
+	p := newProgram(t)
+	onEmptyStore := func(network string) error {
+		p.NoError(os.RemoveAll(p.dir))
+		return p.run(func(c *wordConfig) { c.Genesis.Network, c.Store = network, struct{ store.Store }{c.Store} })
+	}
+	p.NoError(onEmptyStore("A"))
+	p.NoError(onEmptyStore("B"))
+	p.ErrorIs(onEmptyStore("A"), process.ErrStale)
+}
+
+// failingStore tells of a failure by a method that no guard calls.
+type failingStore struct{ *store.Memory }
+
+func (failingStore) Failed(*stm.Tx) error { return nil }
+
+func TestAStoreWithFailedButNoDiskIsRefused(t *testing.T) {
+	p := newProgram(t)
+	p.ErrorContains(p.run(func(c *wordConfig) { c.Store = failingStore{store.NewMemory()} }), "has the method Failed")
+}
+
 // The operator has moved the node without its generation file, and starts it before the store has arrived.
 func TestFailedStartsDoNotMakeTheRightStoreStale(t *testing.T) {
 	p := newProgram(t)

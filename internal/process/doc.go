@@ -12,7 +12,8 @@
 // # Limits
 //
 // A guard cannot notice that its file was rolled back together with the store, that a key runs in two
-// places, or the loss of only the last two seconds before a crash.
+// places, or the loss of only the last two seconds before a crash. Without its file it continues from the
+// clock, so a clock that has gone back since a former store's first start can leave that store acceptable.
 //
 // Package node imports this package, so it must not import a storage engine or Prometheus.
 package process

@@ -42,7 +42,7 @@ func runsFor(d time.Duration) func(context.Context) error {
 }
 
 func TestTheLastGenerationFollowsTheReplica(t *testing.T) {
-	files := process.MemoryFiles{}
+	files := process.MemoryFiles{"f": []byte("0\n")}
 	var atLastWrite string
 	result := sim.Run(1, func(ctx context.Context) error {
 		ctx, cancel := env.WithTimeout(files.Mount(ctx), 3*time.Second)

@@ -37,6 +37,7 @@ func TestInvalidConfigIsRefused(t *testing.T) {
 		{"CommitWait is 2h", func(c *Config) { c.CommitWait = 2 * time.Hour }},
 		{"TrustPeriod is -1ns", func(c *Config) { c.TrustPeriod = -1 }},
 		{"PublicUploadBytesPerSecond is -1", func(c *Config) { c.PublicUploadBytesPerSecond = -1 }},
+		{"has the method Dir", func(c *Config) { c.Store = withDir{store.NewMemory()} }},
 		{"GenerationFile", func(c *Config) { c.GenerationFile = filepath.Join(t.TempDir(), "missing", "file") }},
 		{"want tcp://HOST:PORT", func(c *Config) { c.App = "tcp://127.0.0.1" }},
 		{"{TxsMax:-1", func(c *Config) { c.Mempool.TxsMax = -1 }},

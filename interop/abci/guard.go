@@ -53,7 +53,7 @@ func (g *storeGuard) open(ctx context.Context) (*process.Guard, error) {
 	if g.config.VoteFrom <= tip.Decision {
 		return nil, fmt.Errorf("%w; put back the store that the node last ran with, or start with VoteFrom (--vote-from) well above "+
 			"the network's last decision; if all nodes go back to copies of one height, start each with the same new Era (--era); "+
-			"delete that file only to begin a new chain", stale)
+			"%s; otherwise delete it only to begin a new chain", stale, process.CopiedInRemedy)
 	}
 	// The host stores VoteFrom too, but only after the guard has made this store the newest.
 	self := g.config.Key.Public()

@@ -62,18 +62,27 @@ func TestAPebbleStoreIsGuardedByDefault(t *testing.T) {
 		return registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
 			db, err := pebble.Open(s, dir, pebble.Config{})
 			require.NoError(t, err)
-			n := c.startOn(0, serveApp(t, &journal{}), db)
+			n := c.startOn(0, serveApp(t, &journal{}), struct{ store.Store }{db})
 			defer n.stop()
 			return n.await(func(s Status) bool { return s.Height >= 2 })
 		})
 	}
 	require.NoError(t, run())
 	require.NoError(t, run())
-	require.NoError(t, os.RemoveAll(dir))
+	require.NoError(t, os.Rename(dir, dir+".former"))
 	require.ErrorIs(t, run(), recovery.ErrStale)
 	require.NoError(t, os.RemoveAll(dir+".generation"))
 	require.NoError(t, run())
+
+	require.NoError(t, os.RemoveAll(dir))
+	require.NoError(t, os.Rename(dir+".former", dir))
+	require.ErrorIs(t, run(), recovery.ErrStale, "the store from before the file was deleted")
 }
+
+// withDir names a directory by a method that no guard calls.
+type withDir struct{ *store.Memory }
+
+func (withDir) Dir() string { return "db" }
 
 func TestVoteFromOutlastsACrashDuringTheStart(t *testing.T) {
 	t.Parallel()

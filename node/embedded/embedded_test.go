@@ -64,6 +64,19 @@ func TestAFileElsewhereRevealsACopyOfTheDirectory(t *testing.T) {
 	require.ErrorIs(t, startAndStop(t, c, g, sign.PrivateKey{}), errDone, "a full node has signed nothing")
 }
 
+func TestANewNetworkMayBeginInAnOldDirectory(t *testing.T) {
+	first, key := soleValidator()
+	second, c := first, embedded.Config{Dir: t.TempDir()}
+	second.Network = "second"
+	onEmptyStore := func(g chain.Genesis) error {
+		require.NoError(t, os.RemoveAll(filepath.Join(c.Dir, "db")))
+		return startAndStop(t, c, g, key)
+	}
+	require.ErrorIs(t, onEmptyStore(first), errDone)
+	require.ErrorIs(t, onEmptyStore(second), errDone)
+	require.ErrorIs(t, onEmptyStore(first), recovery.ErrStale)
+}
+
 func TestARefusedStoreCanBeRestored(t *testing.T) {
 	g, key := soleValidator()
 	c := embedded.Config{Store: store.NewMemory()}

@@ -138,15 +138,18 @@ func (p *program) defaultFile() string {
 	return process.GenerationFile(p.dir+".generation", p.key.Public().String())
 }
 
-// forwarding wraps a store, and has the one further method that the package comment asks for.
-type forwarding struct {
-	store.Store
-	dir string
+// opaque wraps a store, and replaces its errors. A guard therefore cannot learn which keys it uses.
+type opaque struct{ store.Store }
+
+func (o opaque) Get(key []byte) ([]byte, error) {
+	value, err := o.Store.Get(key)
+	if errors.Is(err, store.ErrNotFound) {
+		return nil, store.ErrNotFound
+	}
+	return value, err
 }
 
-func (f forwarding) Dir() string { return f.dir }
-
-func forward(db *pebble.DB) store.Store { return forwarding{db, db.Dir()} }
+func hide(db *pebble.DB) store.Store { return opaque{db} }
 
 func TestStartRefusesAnOlderStoreUntilItRejoins(t *testing.T) {
 	p := newProgram(t)
@@ -174,7 +177,7 @@ func TestTheLostStoreStaysStaleAfterAReturnWithVoteFrom(t *testing.T) {
 	for _, generation := range []int64{1000, time.Now().Add(-time.Hour).UnixMilli()} {
 		p := newProgram(t)
 		p.protocol = tendermint.Protocol()
-		require.NoError(t, p.run())
+		require.NoError(t, errors.Join(p.run(), os.WriteFile(p.defaultFile(), []byte("1\n"), 0o600)))
 		require.NoError(t, p.withStore(func(ctx context.Context, _ *registry.Scope, st store.Store) error {
 			b := new(store.Batch)
 			b.Put([]byte(process.ValidatorKey(p.key.Public())), fmt.Appendln(nil, generation))
@@ -228,7 +231,7 @@ func TestAProgramsOwnGuardIsTheOnlyOne(t *testing.T) {
 func TestAProgramMayAddAndDropItsOwnGuard(t *testing.T) {
 	own := filepath.Join(t.TempDir(), "generation")
 	p := newProgram(t)
-	p.wrap = forward // node.Start does not learn of a guard on it, and so runs a second one
+	p.wrap = hide // node.Start does not learn of a guard on it, and so runs a second one
 	for _, p.ownGuard = range []string{"", own, own, "", own} {
 		require.NoError(t, p.run())
 	}
@@ -248,4 +251,47 @@ func TestEveryNameOfAStoreHasTheSameGenerationFile(t *testing.T) {
 	p.setBack()
 	p.dir = "./moved/"
 	require.ErrorIs(t, p.run(), recovery.ErrStale)
+}
+
+// withAndWithoutOwnGuard runs a test on the guard of node.Start, and on that of recovery.OpenGuard.
+func withAndWithoutOwnGuard(t *testing.T, test func(p *program, file string)) {
+	p := newProgram(t)
+	test(p, p.defaultFile())
+	p = newProgram(t)
+	p.ownGuard = filepath.Join(t.TempDir(), "generation")
+	test(p, p.ownGuard)
+}
+
+func TestANewNetworkMayBeginAtAnOldPath(t *testing.T) {
+	withAndWithoutOwnGuard(t, func(p *program, _ string) {
+		onEmptyStore := func(network string) error {
+			p.genesis.Network = network
+			return errors.Join(os.RemoveAll(p.dir), p.run())
+		}
+		require.NoError(t, onEmptyStore("A"))
+		require.NoError(t, onEmptyStore("B"))
+
+		p.setBack()
+		require.ErrorIs(t, p.run(), recovery.ErrStale)
+		p.rejoin(p.dir)
+		require.NoError(t, p.run(), "Rejoin finds the record of the second network")
+
+		require.ErrorIs(t, onEmptyStore("A"), recovery.ErrStale)
+		require.ErrorIs(t, onEmptyStore("B"), recovery.ErrStale)
+	})
+}
+
+func TestTheErrorGivesTheWayOutForAStoreThatArrivesLate(t *testing.T) {
+	withAndWithoutOwnGuard(t, func(p *program, file string) {
+		require.NoError(t, errors.Join(p.run(), p.run(), p.run()))
+		require.NoError(t, errors.Join(os.Rename(p.dir, p.dir+".late"), os.Remove(file)))
+		require.NoError(t, p.run())
+		require.NoError(t, errors.Join(os.RemoveAll(p.dir), os.Rename(p.dir+".late", p.dir)))
+
+		err := p.run()
+		require.ErrorIs(t, err, recovery.ErrStale)
+		require.ErrorContains(t, err, filepath.Base(file)+" says")
+		require.ErrorContains(t, err, process.CopiedInRemedy)
+		require.NoError(t, errors.Join(os.Remove(file), p.run()))
+	})
 }

@@ -9,13 +9,19 @@
 // node.Start runs a guard for a validator on a Pebble store, and so do bftchain.Open, service.NewNode,
 // abci.New, and embedded.Start with a Config.Store. For a store in DIR, each key has a generation file in the
 // directory DIR.generation. Move that directory along with the store, but never put an older copy of it back.
-// Delete it to begin a new network on an emptied store.
+//
+// On a chain, each genesis has its own record, so a new network may begin on an emptied store with the same
+// keys. A file of v0.10.0 names no genesis until its store has started once, and until then guards them all.
+// A service and an ABCI node have one record, so delete its file to begin anew with the same key.
+//
+// If the file is missing, the count continues from the clock. All stores that the key has used before are then
+// stale, even one that is put in place after a mistaken start on an empty store. The error gives the way out.
 //
 // If DIR's parent is read-only at the first start, that directory is DIR/.generation. A node that cannot
 // write its file does not start, so move DIR.generation to that place before you make the parent read-only.
 //
-// A store that wraps Pebble's gets that guard if it has the method Dir too. For any other store, or to keep
-// the file on another volume, run your own guard. It replaces that of node.Start:
+// Any store whose store.Disk has a Dir gets that guard, and so does a wrapper of Pebble's. For any other store,
+// or to keep the file on another volume, run your own guard. It replaces that of node.Start:
 //
 //	err := engine.InitStore(ctx, st, genesis)
 //	guard, err := recovery.OpenGuard(ctx, "home/generation", st, key.Public()) // ErrStale
@@ -57,11 +63,9 @@
 // two places, or the loss of only the last two seconds before a crash. The default file is found by the
 // store's real path, so it does not reveal an older copy at another path.
 //
-// [OpenGuard] does not learn of a return with VoteFrom. If its file was deleted for that, it may accept a copy of
-// the lost store again, so destroy all such copies.
-//
-// A start with VoteFrom, and Rejoin without Config.GuardFile, continue the count from the clock. If that clock was
-// ahead, a store that later rejoins at another path may be refused once it is moved. Rejoin at the final path then.
+// Without its file, a guard knows of former stores only by the clock. If that clock has gone back since such
+// a store first started, the store may be accepted again. And if the clock was ahead, a store that later
+// rejoins at another path may be refused once it is moved. Rejoin at the final path then.
 //
 // Rejoin trusts the checkpoint and a bound on clock skew. If the other members have no quorum, no
 // checkpoint can qualify and there is no safe way back: see Config.Unsafe. Bullshark assumes that the

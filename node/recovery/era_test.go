@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/recovery"
+	"github.com/synodkit/synod/store"
 )
 
 func TestChoiceOfEra(t *testing.T) {
@@ -68,6 +69,14 @@ func testChoiceOfEra(t *testing.T, p host.Protocol) {
 	})
 }
 
+// located is a store in memory that gets a generation file.
+type located struct {
+	store.Store
+	dir string
+}
+
+func (l located) Disk() *store.Disk { return &store.Disk{Dir: l.dir} }
+
 // The node may have run with another file than the default one: its program has its own, or the store is moved after Rejoin.
 func TestTheDefaultFileNeverShowsAnEraToBeUnused(t *testing.T) {
 	dir := t.TempDir()
@@ -76,7 +85,7 @@ func TestTheDefaultFileNeverShowsAnEraToBeUnused(t *testing.T) {
 		rejoin := func(era uint64) error {
 			cfg := c.configOf(0, true)
 			cfg.Era = era
-			return recovery.Rejoin(files.Mount(c.Ctx), forwarding{restoredCopy(c.Ctx, t, c.At[0].Store), dir}, cfg)
+			return recovery.Rejoin(files.Mount(c.Ctx), located{restoredCopy(c.Ctx, t, c.At[0].Store), dir}, cfg)
 		}
 		require.NoError(c, rejoin(1))
 		require.ErrorIs(c, rejoin(0), host.ErrEra, "the node may have run in era 1 since")

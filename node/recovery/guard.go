@@ -2,10 +2,13 @@ package recovery
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/store"
 )
 
@@ -19,8 +22,20 @@ type Guard struct{ guard *process.Guard }
 // OpenGuard returns [ErrStale] if st is older than the file at path says. Otherwise it advances the
 // generation, creating the file if need be. Call it after Engine.InitStore and before node.Start,
 // which then runs no guard of its own.
+//
+// InitStore binds st to a genesis, and each genesis has its own record, in a file whose name begins with path.
+// An unbound store, such as that of package bftchain, always uses path itself.
 func OpenGuard(ctx context.Context, path string, st store.Store, validator sign.PublicKey) (*Guard, error) {
-	g, err := process.OpenGuard(ctx, guardConfig(path, st, validator))
+	genesis, err := node.StoredGenesis(st)
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
+		return nil, err
+	}
+	config := guardConfig(path, st, validator)
+	config.Genesis = genesis
+	g, err := process.OpenGuard(ctx, config)
+	if errors.Is(err, ErrStale) {
+		return nil, fmt.Errorf("%w; put back the store that the validator last ran with, or restore it; %s", err, process.CopiedInRemedy)
+	}
 	if err != nil {
 		return nil, err
 	}

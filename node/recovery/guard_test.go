@@ -59,6 +59,7 @@ func TestGuardAcceptsOnlyTheNewestStore(t *testing.T) {
 
 func TestGuardAdvancesWhileRunningAndAtTheEnd(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "generation")
+	require.NoError(t, os.WriteFile(path, []byte("0\n"), 0o600))
 	result := sim.Run(1, func(ctx context.Context) error {
 		guard, err := recovery.OpenGuard(ctx, path, store.NewMemory(), keyOf(0).Public())
 		if err != nil {
