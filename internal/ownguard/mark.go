@@ -29,6 +29,7 @@ type Place struct {
 	notFound error
 }
 
+// Error returns the text of the store's own error.
 func (p Place) Error() string { return p.notFound.Error() }
 
 // Unwrap keeps the probe an ordinary read of a missing key for the wrappers.
