@@ -19,8 +19,8 @@ const progressPause = 30 * time.Second
 
 // standing is what a check finds.
 type standing struct {
-	ours     chain.Tip
-	declined bool // the peer has just refused to send bodies of its better chain
+	shared   chain.Tip // the newest block of our chain that the peer has too; a producer's tip would move by itself
+	declined bool      // the peer has just refused to send bodies of its better chain
 }
 
 // watchProgress returns why a peer's chain will not be fetched, or the error of ctx.
@@ -31,17 +31,29 @@ func (b *blocks) watchProgress(ctx context.Context, peer p2p.PeerID) error {
 			return err
 		}
 		now, err := stm.Atomically(ctx, func(tx *stm.Tx) (standing, error) {
-			return standing{b.selection(tx).Tip(), b.declines(tx, peer)}, b.checkLookahead(tx, peer)
+			return standing{b.sharedTip(tx, peer), b.declines(tx, peer)}, b.checkLookahead(tx, peer)
 		})
 		if err != nil {
 			return err
 		}
 		if now.declined && now == before { // a correct peer also declines for a moment, after it has switched
-			return fmt.Errorf("%w: peer %s declines to send the blocks that it has announced, and this node stays at block %d",
-				chainsel.ErrNotFound, peer, now.ours.BlockNo)
+			return fmt.Errorf("%w: peer %s declines to send the blocks that it has announced, and this node stays at block %d of that chain",
+				chainsel.ErrNotFound, peer, now.shared.BlockNo)
 		}
 		before = now
 	}
+}
+
+// sharedTip returns the newest selected block that is on a peer's chain, or our final block if there is none.
+func (b *blocks) sharedTip(tx *stm.Tx, peer p2p.PeerID) chain.Tip {
+	ours := b.selection(tx)
+	theirs, _ := b.candidates.Of(tx, peer)
+	fork, meet := theirs.Intersect(ours)
+	if !meet {
+		return ours.Anchor()
+	}
+	shared, _ := ours.RollbackTo(fork)
+	return shared.Tip()
 }
 
 func (b *blocks) declines(tx *stm.Tx, peer p2p.PeerID) bool {
