@@ -34,6 +34,9 @@ type Cluster[S, X any] struct {
 	Tune func(i int, cfg *node.Config[S, X], engine *catalog.EngineConfig)
 	// BeforeStart changes the complete configuration of node i, engine included. It may be nil.
 	BeforeStart func(i int, cfg *node.Config[S, X])
+	// Beside starts what the program of node i runs beside it in s, such as a guard of its store. It
+	// is called just before the node starts, and its error ends the machine. It may be nil.
+	Beside func(ctx context.Context, s *registry.Scope, i int, cfg node.Config[S, X]) error
 }
 
 // New returns a cluster whose machines are all down.
@@ -50,6 +53,9 @@ func withLedger[S, X any](n *Network, open Opener[S, X]) *Cluster[S, X] {
 	c := &Cluster[S, X]{Network: n, Open: open}
 	n.boot = func(ctx context.Context, s *registry.Scope, i int) error {
 		cfg, err := c.Config(ctx, i)
+		if err == nil && c.Beside != nil {
+			err = c.Beside(ctx, s, i, cfg)
+		}
 		if err == nil {
 			_, err = c.Launch(ctx, s, i, cfg)
 		}

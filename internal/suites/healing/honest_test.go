@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/light"
 )
@@ -24,6 +25,9 @@ type honestSettings struct {
 	Slot, Period, Idle       time.Duration
 	EpochSlots               uint64
 	PinsURL                  bool // a pin is Config.JoinBlockFrom, and not Config.JoinBlock
+
+	SlowPercent       int  // how much of the chain's load a validator's slow link carries; 0: no link is slow
+	DeletesGeneration bool // one validator has a guard, whose file is deleted at a restart
 }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
@@ -49,6 +53,13 @@ func drawSettings(r *rand.Rand, e catalog.Entry) honestSettings {
 	return s
 }
 
+// drawMishaps takes random numbers of its own, so that the other draws of a seed do not depend on it.
+func (s *honestSettings) drawMishaps(seed uint64) {
+	r := rand.New(rand.NewPCG(seed, 1))
+	s.SlowPercent = oneOf(r, 0, 25, 50)
+	s.DeletesGeneration = r.IntN(2) == 0
+}
+
 // honestNetwork is a cluster in which nobody misbehaves, and whose operators follow the manual.
 type honestNetwork struct {
 	*cluster
@@ -59,6 +70,11 @@ type honestNetwork struct {
 	pin      chain.Hash // the last one that the full node was given
 	payments uint64
 	wasLate  bool // the network has stood still for longer than the period
+
+	link          slowLink            // of the victim
+	victimHasPin  bool                // it has asked for one after the slow link
+	victimDecoded int                 // states, at its starts and from snapshots
+	generations   process.MemoryFiles // of the guarded validator
 }
 
 func newHonestNetwork(c *cluster, s honestSettings, r *rand.Rand) *honestNetwork {
@@ -66,6 +82,10 @@ func newHonestNetwork(c *cluster, s honestSettings, r *rand.Rand) *honestNetwork
 	c.Genesis.SlotLength, c.Timeout = s.Slot, max(time.Minute, 150*s.Slot)
 	c.fund(nodetest.Funds(len(c.At), 10_000), s.EpochSlots)
 	c.Tune = n.configure
+	if s.DeletesGeneration {
+		n.generations = process.MemoryFiles{}
+		c.Beside = n.guardStore
+	}
 	return n
 }
 
@@ -75,7 +95,12 @@ func (n *honestNetwork) configure(i int, cfg *config, engine *catalog.EngineConf
 	for dead := range n.DeadAddresses {
 		cfg.Dial = append(cfg.Dial, fmt.Sprint("dead", dead))
 	}
+	if i == victim && n.SlowPercent > 0 {
+		n.connectVictim(cfg)
+	}
 	switch {
+	case i == victim && n.victimHasPin:
+		n.trustTipOf(0, cfg)
 	case i != n.fullNode || n.pin == chain.Hash{}:
 	case n.PinsURL:
 		n.trustTipOf(0, cfg)
@@ -88,12 +113,16 @@ func (n *honestNetwork) upTo(most time.Duration) time.Duration {
 	return time.Duration(n.rand.Int64N(int64(most)))
 }
 
+func (n *honestNetwork) nextPayment() []byte {
+	payment := coin.Transfer{To: nodetest.Address(1), Amount: 1, Fee: 1, Nonce: n.payments}
+	n.payments++
+	return coin.Sign(nodetest.Key(0), n.Genesis.Hash(), payment).Bytes()
+}
+
 // pay has a payment reach the chains of some nodes, the first of which submits it.
 func (n *honestNetwork) pay(who ...int) {
 	n.Reach(0, who...)
-	payment := coin.Transfer{To: nodetest.Address(1), Amount: 1, Fee: 1, Nonce: n.payments}
-	n.payments++
-	n.Include(who[0], coin.Sign(nodetest.Key(0), n.Genesis.Hash(), payment).Bytes())
+	n.Include(who[0], n.nextPayment())
 	n.Reach(n.Height(who[0]), who...)
 }
 
@@ -169,7 +198,12 @@ func (n *honestNetwork) requireHealth() {
 	n.pay(n.All()...)
 	for _, i := range n.All() {
 		n.requireReady(i)
-		n.NoError(n.At[i].Warned(node.Violated, node.Mismatched, node.Equivocated, node.StoreLost, node.DeepFork, node.OwnBlockRefused))
+		n.NoError(n.At[i].Warned(node.Violated, node.Mismatched, node.Equivocated, node.StoreLost, node.OwnBlockRefused))
+		for _, e := range n.At[i].Warnings() {
+			// The victim's peers may see its last own blocks beside their final ones. It must see no such fork itself.
+			isExpected := n.link.wasSlow && e.Peer == n.At[victim].ID
+			n.False(e.Kind == node.DeepFork && !isExpected, "node %d: %v", i, e.Err)
+		}
 		if err := n.At[i].Warned(node.EngineWarning); !n.wasLate && errors.Is(err, light.ErrExpired) {
 			n.Must(fmt.Errorf("node %d was never away: %w", i, err))
 		}
@@ -186,6 +220,7 @@ func TestHonestNetworksStayHealthy(t *testing.T) {
 			continue
 		}
 		s := drawSettings(r, e)
+		s.drawMishaps(seed)
 		t.Run(fmt.Sprint(seed, " ", e.Name), func(t *testing.T) {
 			t.Logf("%+v", s)
 			simulate(t, e, seed, func(c *cluster) {
@@ -195,6 +230,14 @@ func TestHonestNetworksStayHealthy(t *testing.T) {
 				steps := []func(){n.restartFullNode, n.restartValidator, n.restartAll, n.replaceFullNode}
 				for _, i := range r.Perm(len(steps)) {
 					steps[i]()
+					n.requireHealth()
+				}
+				if s.DeletesGeneration {
+					n.deleteGeneration()
+					n.requireHealth()
+				}
+				if s.SlowPercent > 0 {
+					t.Logf("overtaken by pruning: %v", n.slowDownVictim())
 					n.requireHealth()
 				}
 			})
