@@ -90,7 +90,7 @@ func (n *honestNetwork) slowDownVictim() (tookSnapshot bool) {
 		n.Sleep(n.Slot)
 
 		// A link on which the victim cannot even outrun its own blocks is a partition, which must end well before K blocks.
-		isParted := n.entry.Traits.Forks && n.Height(victim)-n.sharedHeight() >= chain.BlockNo(max(n.K/2, n.K-10))
+		isParted := n.entry.Traits.Forks && n.privateBlocks() >= max(n.K/2, n.K-10)
 		if isParted || n.victimDecoded > before || n.victimNeedsPin() {
 			break
 		}
@@ -127,11 +127,17 @@ func (n *honestNetwork) sharedHeight() chain.BlockNo {
 	return ours.Anchor().BlockNo
 }
 
+// privateBlocks returns the length of the victim's fork. It reads the tip first, since a jump may come between the two.
+func (n *honestNetwork) privateBlocks() int { return int(n.Height(victim)) - int(n.sharedHeight()) }
+
 // awaitVictim waits until the victim has the block that node 0 has now, or a later one. The manual lets
 // the victim ask for a pin only if its final block is older than the trust period.
 func (n *honestNetwork) awaitVictim() {
 	goal := n.Height(0)
 	n.await("the return of the validator on the slow link", func() bool {
+		if n.entry.Traits.Forks && !n.entry.FinalityLags() { // a pin would hide this
+			n.Less(n.privateBlocks(), n.K, "the validator makes its private fork final")
+		}
 		if !n.victimHasPin && n.victimNeedsPin() {
 			n.Stop(victim)
 			n.victimHasPin = true
