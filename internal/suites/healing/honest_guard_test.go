@@ -2,6 +2,7 @@ package healing
 
 import (
 	"context"
+	"time"
 
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/registry"
@@ -37,4 +38,24 @@ func (n *honestNetwork) deleteGeneration() {
 	n.pay(n.All()...)
 	n.Contains(n.generations, generationFile)
 	n.bounce(guarded)
+}
+
+// requireFormerStoreRefused deletes the file to start the validator on an empty store, and then puts
+// the former store back. It ends the network, since nobody may hear what the empty store signs.
+func (n *honestNetwork) requireFormerStoreRefused() {
+	n.Stop(n.All()...)
+	clear(n.signed)
+	former := n.At[guarded].Disk
+
+	clear(n.generations)
+	n.Wipe(guarded)
+	n.Start(guarded)
+	n.At[guarded].MayFail = true // a new node may be late, which it finds after its guard has opened
+	n.Sleep(time.Second)
+	n.Crash(guarded)
+	n.Contains(n.generations, generationFile)
+
+	n.At[guarded].Disk = former
+	n.Start(guarded)
+	n.ErrorIs(n.Ended(guarded), recovery.ErrStale)
 }

@@ -240,6 +240,9 @@ func TestHonestNetworksStayHealthy(t *testing.T) {
 					t.Logf("overtaken by pruning: %v", n.slowDownVictim())
 					n.requireHealth()
 				}
+				if s.DeletesGeneration {
+					n.requireFormerStoreRefused()
+				}
 			})
 		})
 	}
