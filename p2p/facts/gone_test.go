@@ -2,6 +2,7 @@ package facts
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"math"
 	"testing"
@@ -10,49 +11,49 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p/internal/recent"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 )
 
-func TestPoolRemembersFourTimesWhatItHasHeld(t *testing.T) {
-	const letters = "abcdefghijklmnop"
+func nthFact(n int) Fact { return Of(binary.BigEndian.AppendUint32(nil, uint32(n))) }
+
+// Two windows can be under way in each direction, however few facts a pool holds.
+func TestASmallPoolRemembersMoreThanCanBeUnderWay(t *testing.T) {
 	for name, c := range map[string]struct {
-		limits      Limits
-		forgetEvery int
-		want        string
+		limits Limits
+		forget bool
 	}{
-		"by FactsMax": {Limits{FactsMax: 2}, 100, "ghijklmnop"},
-		"by BytesMax": {Limits{FactsMax: math.MaxInt, BytesMax: 2}, 100, "ghijklmnop"},
-		"by Forget":   {Limits{}, 3, "defghijklmnop"},
+		"by FactsMax": {limits: Limits{FactsMax: 2}},
+		"by BytesMax": {limits: Limits{FactsMax: math.MaxInt, BytesMax: 8}},
+		"by Forget":   {forget: true},
 	} {
 		pool, err := NewPool(t.Context(), c.limits)
 		require.NoError(t, err)
-		known, err := stm.Query(t.Context(), func(tx *stm.Tx) (known string) {
-			for i, letter := range []byte(letters) {
-				pool.Add(tx, Normal, Of([]byte{letter}))
-				if (i+1)%c.forgetEvery == 0 {
+		stm.Commit(t.Context(), func(tx *stm.Tx) {
+			for n := range 5 * FactsMax {
+				pool.Add(tx, Normal, nthFact(n))
+				if c.forget {
 					pool.Forget(tx, func([]byte) bool { return true })
 				}
 			}
-			for _, letter := range []byte(letters + "z") {
-				if pool.Known(tx, Of([]byte{letter}).ID) {
-					known += string(letter)
-				}
-			}
-			return known
+			require.True(t, pool.Known(tx, nthFact(0).ID), name)
+			require.False(t, pool.Known(tx, nthFact(5*FactsMax).ID), name)
 		})
-		require.NoError(t, err)
-		require.Equal(t, c.want, known, name)
 	}
 }
 
-func TestFactThatLeavesTwiceIsRememberedOnce(t *testing.T) {
-	a, b, c := Of([]byte("a")).ID, Of([]byte("b")).ID, Of([]byte("c")).ID
-	gone := goneIDs{}.with(a, 2).with(b, 2).with(b, 2)
-	require.True(t, gone.has(a))
-	gone = gone.with(c, 2)
-	require.Equal(t, []bool{false, true, true}, []bool{gone.has(a), gone.has(b), gone.has(c)})
-	require.Equal(t, 2, gone.order.Len())
+func TestALargePoolRemembersFourTimesWhatItHasHeld(t *testing.T) {
+	const held = recent.Min/4 + 1
+	pool, err := NewPool(t.Context(), Limits{FactsMax: held})
+	require.NoError(t, err)
+	stm.Commit(t.Context(), func(tx *stm.Tx) {
+		for n := range 5*held + 1 {
+			pool.Add(tx, Normal, nthFact(n))
+		}
+		require.False(t, pool.Known(tx, nthFact(0).ID))
+		require.True(t, pool.Known(tx, nthFact(1).ID))
+	})
 }
 
 // A node returns with facts that its peer has pushed out since. It must take only those that it has missed.

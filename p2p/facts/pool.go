@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p/internal/recent"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/stm/persist"
 )
@@ -33,7 +34,7 @@ type Pool struct {
 	limits Limits
 	lanes  [urgencies]*stm.Var[lane]
 	places *stm.Var[persist.Trie[chain.Hash, place]]
-	gone   *stm.Var[goneIDs]
+	gone   *stm.Var[recent.IDs]
 }
 
 // lane holds the facts of one urgency.
@@ -63,7 +64,7 @@ func NewPool(ctx context.Context, l Limits) (*Pool, error) {
 		l.Match = func(_, _ []byte) bool { return true }
 	}
 	p := &Pool{limits: l, places: stm.NewVar(persist.Trie[chain.Hash, place]{}).Label("facts.places")}
-	p.gone = stm.NewVar(goneIDs{}).Label("facts.gone")
+	p.gone = stm.NewVar(recent.IDs{}).Label("facts.gone")
 	first := uint64(max(0, env.Now(ctx).UnixNano()))
 	for u := range p.lanes {
 		p.lanes[u] = stm.NewVar(lane{facts: persist.NewSeq[Fact](first)}).Label(fmt.Sprintf("facts.lane %d", u))
@@ -73,16 +74,21 @@ func NewPool(ctx context.Context, l Limits) (*Pool, error) {
 
 // Known reports whether the pool holds a fact, or remembers that it was pushed out or forgotten. A node that
 // relays asks this in Config.New, or full pools would take back what they have just pushed out, and pass it
-// around for ever. The pool remembers four times as many IDs as it has ever held facts, beside Limits.BytesMax.
+// around for ever. The pool remembers the IDs of the last 65,536 facts that have left, or of four times as many
+// as it has ever held if that is more. They do not count against Limits.BytesMax.
 func (p *Pool) Known(tx *stm.Tx, id chain.Hash) bool {
 	_, held := p.places.Get(tx).Get(id)
-	return held || p.gone.Get(tx).has(id)
+	return held || p.gone.Get(tx).Has(id)
 }
+
+// goneForEachHeld is how many IDs a pool remembers for each fact that it has held at once. A multiple of
+// Limits.FactsMax would be unbounded for a pool that only BytesMax or Forget keeps small.
+const goneForEachHeld = 4
 
 // remember keeps the ID of a fact that is about to leave, for Known. Call it before p.places is set without the
 // fact: the pool is at its fullest then.
 func (p *Pool) remember(tx *stm.Tx, id chain.Hash) {
-	p.gone.Set(tx, p.gone.Get(tx).with(id, goneForEachHeld*p.places.Get(tx).Len()))
+	p.gone.Set(tx, p.gone.Get(tx).With(id, goneForEachHeld*p.places.Get(tx).Len()))
 }
 
 // Add says a fact to all who pull, once more if the pool holds it already. One that is larger than the pool is no fact of its.
