@@ -101,6 +101,60 @@ func TestRestDoublesUntilAWindowBringsSomethingNew(t *testing.T) {
 	require.Equal(t, []time.Duration{1000, 0, 0, 20, 40}, rests[vain-2:])
 }
 
+// Each window brings one known fact, and the node has got three facts since the session began.
+func TestCopiesCauseNoRestUpToTheTotal(t *testing.T) {
+	var answers []*MsgFacts
+	for n := range uint64(6) {
+		answers = append(answers, message(n+1, cast('a', n, 0)))
+	}
+	grants, _ := granting(t, func(c *Config[vote]) {
+		total := stm.NewVar(uint64(100))
+		c.Total = total.Get
+		c.New = func(tx *stm.Tx, _ p2p.PeerID, _ Read[vote]) bool {
+			total.Set(tx, 103)
+			return false
+		}
+	}, answers...)
+	require.Less(t, grants[4].at.Sub(grants[0].at), restMin)
+	require.GreaterOrEqual(t, grants[6].at.Sub(grants[4].at), restMin)
+}
+
+func TestAWaitingTakeLosesItsFactsOnlyIfThePeerGivesUp(t *testing.T) {
+	for code, want := range map[p2p.Code]int{p2p.CodeShutdown: 2, p2p.CodeLimit: 0, p2p.CodeViolation: 0} {
+		taken := 0
+		require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+			ours, theirs := newNode(ctx, Limits{}), newNode(ctx, Limits{})
+			cfg, room := ours.config(), env.Now(ctx).Add(time.Minute)
+			take := cfg.Take
+			cfg.Take = func(tx *stm.Tx, b Batch[vote]) error {
+				tx.Check(env.Reached(tx, room))
+				return take(tx, b)
+			}
+			serve := func(ctx context.Context, c p2p.Conn) error {
+				ctx, cancel := env.WithTimeout(ctx, time.Second)
+				defer cancel()
+				c.Stream = resetWith{c.Stream, code}
+				return Serve(ctx, c, theirs.pool)
+			}
+			if err := theirs.say(ctx, Urgent, cast('a', 1, 0), cast('a', 2, 0)); err != nil {
+				return err
+			}
+			_, err := pulling(ctx, sleeping(time.Hour), pair{client(cfg), serve})
+			taken = len(ours.took.Load(ctx))
+			return err
+		}).Err)
+		require.Equal(t, want, taken, code)
+	}
+}
+
+// resetWith is a stream whose resets all have one code.
+type resetWith struct {
+	p2p.Stream
+	code p2p.Code
+}
+
+func (s resetWith) Reset(p2p.Code) { s.Stream.Reset(s.code) }
+
 // Two windows are granted ahead, each with the filter of its moment.
 func TestFactIsJudgedByTheFilterOfItsWindow(t *testing.T) {
 	rising := func(c *Config[vote]) {

@@ -2,11 +2,13 @@ package facts
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
 )
@@ -32,6 +34,7 @@ func (p *pull[F]) take(ctx context.Context, m *MsgFacts) error {
 	if err := p.cfg.Verify(t.facts); err != nil {
 		return p.s.Invalid(err)
 	}
+	p.stream.Watch()                                                // for withdrawn
 	for ; p.cfg.Singly && len(t.facts) > 1; t.facts = t.facts[1:] { // the cursor moves only with the last fact
 		if err := p.handOver(ctx, t, Batch[F]{p.s.Peer(), m.Urgency, t.facts[:1:1], before}); err != nil {
 			return err
@@ -43,6 +46,9 @@ func (p *pull[F]) take(ctx context.Context, m *MsgFacts) error {
 // handOver gives Take those of the task's facts that are in b, as far as they are still new.
 func (p *pull[F]) handOver(ctx context.Context, t task[F], b Batch[F]) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
+		if err := p.withdrawn(tx); err != nil {
+			return err
+		}
 		facts, late, expired := b.Facts, p.late.Get(tx), env.Reached(tx, t.lease.Until())
 		if expired || late != t.late { // the holder of an expired lease may have taken ours
 			facts = p.fresh(tx, facts) // others may have been faster
@@ -55,6 +61,17 @@ func (p *pull[F]) handOver(ctx context.Context, t task[F], b Batch[F]) error {
 		}
 		return p.cfg.Take(tx, Batch[F]{b.Peer, b.Urgency, facts, b.At})
 	})
+}
+
+// withdrawn returns the reset by which the peer has given up on this session because it is too slow. What the
+// session still holds may then be so old that other nodes have forgotten it, and would take it again if it
+// were relayed. The facts of a peer that has merely left stay good.
+func (p *pull[F]) withdrawn(tx *stm.Tx) error {
+	reset, ok := errors.AsType[*p2p.ResetError](p.stream.Gone(tx))
+	if ok && (reset.Code == p2p.CodeLimit || reset.Code == p2p.CodeViolation) {
+		return reset
+	}
+	return nil
 }
 
 // task is what a session verifies, and keeps others from verifying meanwhile.
