@@ -36,13 +36,17 @@ func (w *world) Report(_ context.Context, v *p2p.Violation) { w.violations = app
 func (w *world) Refused(*stm.Tx, p2p.PeerID) bool           { return false }
 
 func simulate(t *testing.T, script func(*world)) {
-	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+	simulateOn(t, 1, simnet.Config{Latency: 10 * time.Millisecond}, script)
+}
+
+func simulateOn(t *testing.T, seed uint64, link simnet.Config, script func(*world)) {
+	require.NoError(t, sim.Run(seed, func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			defer s.Stop()
-			script(&world{Assertions: require.New(t), ctx: ctx, scope: s, net: simnet.New(simnet.Config{Latency: 10 * time.Millisecond})})
+			script(&world{Assertions: require.New(t), ctx: ctx, scope: s, net: simnet.New(link)})
 			return nil
 		})
-	}).Err)
+	}, sim.StepsMax(100_000_000), sim.StuckAfter(time.Hour)).Err)
 }
 
 // words is a topic that lists what it has taken.
