@@ -20,9 +20,9 @@ type handlers struct {
 	closed bool // nobody would remove a later handler
 }
 
-// Handle implements p2p.Network. If the host has another handler for a protocol, Handle replaces it, as
-// the host's SetStreamHandler does. With Config.Ownership set it returns an error instead. After an
-// error it has added none of the protocols.
+// Handle implements p2p.Network. It fails for a protocol that another Network on the host handles. If the
+// host has any other handler for a protocol, Handle replaces it, as the host's SetStreamHandler does. With
+// Config.Ownership set it returns an error instead. After an error it has added none of the protocols.
 func (n *Network) Handle(protocols []string) error {
 	h := &n.handlers
 	h.mu.Lock()
@@ -45,6 +45,9 @@ func (n *Network) Handle(protocols []string) error {
 		}
 		added = append(added, id)
 	}
+	if err := h.claim(added); err != nil {
+		return err
+	}
 	for _, id := range added {
 		h.host.SetStreamHandler(id, n.handle)
 	}
@@ -60,4 +63,5 @@ func (h *handlers) close() {
 	for _, id := range h.ids {
 		h.host.RemoveStreamHandler(id)
 	}
+	h.release() // last, or the loop could remove the handler of a successor
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/stretchr/testify/require"
@@ -52,4 +53,25 @@ func TestHandleAddsAllProtocolsOrNoneAndEndsWithItsNetwork(t *testing.T) {
 	})
 	require.ErrorIs(t, n.Handle([]string{echoID}), p2p.ErrGone)
 	require.ElementsMatch(t, before, h.Mux().Protocols())
+}
+
+// wrappedHost is another value for one host, as a routed host is.
+type wrappedHost struct{ host.Host }
+
+func TestASecondNetworkCannotTakeAProtocol(t *testing.T) {
+	const otherID = "/other/1"
+	two(t, libp2p.TCP, func(ctx context.Context, _ *registry.Scope, a, b node) {
+		for _, h := range []host.Host{b.host, wrappedHost{b.host}} {
+			for _, ownership := range []libp2p.Ownership{0, libp2p.SharedHost, libp2p.ExclusiveHost} {
+				scope(t, func(_ context.Context, s *registry.Scope) {
+					second, err := libp2p.Bind(s, h, libp2p.Config{Ownership: ownership})
+					require.NoError(t, err)
+					require.ErrorContains(t, second.Handle([]string{otherID, echoID}), "already has a handler for "+echoID)
+					require.NotContains(t, h.Mux().Protocols(), protocol.ID(otherID))
+					require.NoError(t, second.Handle([]string{otherID}), "neither the refusal nor an earlier Network holds it")
+				})
+			}
+		}
+		pair(t, ctx, a, b)
+	})
 }
