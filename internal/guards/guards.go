@@ -15,6 +15,7 @@ type All[ID ~string] interface {
 	needer[ID]
 	reserver
 	limiter
+	streamLimiter
 	sharer
 	Places
 	hooked[ID]
@@ -26,6 +27,7 @@ type (
 	needer[ID ~string]  interface{ Needs(peer ID) bool }
 	reserver            interface{ Reserves() bool }
 	limiter             interface{ LimitReached(tx *stm.Tx) error }
+	streamLimiter       interface{ StreamsPeerMax() int }
 	sharer              interface{ Shared() bool }
 	locator[ID ~string] interface {
 		Where(tx *stm.Tx, peer ID) netip.Addr
@@ -108,6 +110,14 @@ func (s Set[ID]) LimitReached(tx *stm.Tx) error {
 		return t.LimitReached(tx)
 	}
 	return nil
+}
+
+// StreamsPeerMax returns how many streams may be open with a peer in each direction, or 0 if no limit is known.
+func (s Set[ID]) StreamsPeerMax() int {
+	if t, ok := s.transport.(streamLimiter); ok {
+		return t.StreamsPeerMax()
+	}
+	return 0
 }
 
 // Shared reports whether connections outlive Disconnect.

@@ -240,3 +240,11 @@ func (n *Network) LimitReached(tx *stm.Tx) error {
 // Reserves reports whether the host is one of [NewHost], on which the needed peers of [Network.Retain]
 // are exempt from limits. List no peer as needed there that anybody could be.
 func (n *Network) Reserves() bool { return n.reserve != nil }
+
+// StreamsPeerMax returns HostConfig.StreamsPeerMax with its default, or 0 if the host is not one of [NewHost].
+func (n *Network) StreamsPeerMax() int {
+	if n.reserve == nil {
+		return 0
+	}
+	return n.reserve.cfg.StreamsPeerMax
+}

@@ -22,6 +22,10 @@ type Session struct {
 	// ServeMax is how many calls of Serve one peer may have at once. A further session replaces the
 	// oldest. The default is Protocol.SessionsPerPeer, which is 16 for a request.Kind, or else 1.
 	ServeMax int
+
+	// Lasting says that Start keeps its stream for as long as the peer is connected, as a topic does. [Run] fails
+	// if the runs of a network have more such sessions than the network has streams for a peer.
+	Lasting bool
 }
 
 // Protocols returns the IDs that a network must accept to serve the sessions. [Run] passes them to the

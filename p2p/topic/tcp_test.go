@@ -3,6 +3,7 @@ package topic_test
 import (
 	"context"
 	"crypto/ed25519"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -91,4 +92,39 @@ func TestAPeerThatWakesLateRelaysNothingOldOverTCP(t *testing.T) {
 		a.await(ctx, t, count+1)
 		require.Equal(t, 2+count, a.taken.Load(ctx))
 	})
+}
+
+func TestAsManyTopicsAsStreamsWorkAndMoreFailAtTheStart(t *testing.T) {
+	run := func(topics, streamsPeerMax int) error {
+		return registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+			defer s.Stop()
+			var taken stm.Var[int]
+			var dial []string
+			for node := range 2 {
+				_, key, err := ed25519.GenerateKey(nil)
+				require.NoError(t, err)
+				network, err := libp2p.Listen(s, libp2p.HostConfig{Key: key, Listen: "/ip4/127.0.0.1/tcp/0", StreamsPeerMax: streamsPeerMax})
+				if err != nil { // the first node's mesh may have ended the scope
+					return err
+				}
+				c := mesh.Config{Network: network, Dial: dial}
+				for i := range topics {
+					room, err := topic.New(ctx, topic.Config[int]{
+						Name: fmt.Sprint("room", i), Version: 1, MessageBytes: 9,
+						Verify: func(int) error { return nil },
+						Take:   func(tx *stm.Tx, _ int) { taken.Set(tx, taken.Get(tx)+1) },
+					})
+					require.NoError(t, err)
+					require.NoError(t, room.Publish(ctx, node))
+					c.Sessions = append(c.Sessions, room.Session())
+				}
+				s.Go("mesh", func(ctx context.Context) error { return mesh.Run(ctx, c) })
+				dial = network.Addrs()[:1]
+			}
+			return stm.Await(ctx, func(tx *stm.Tx) bool { return taken.Get(tx) == 4*topics })
+		})
+	}
+	require.ErrorContains(t, run(33, 0), "limit is 32; raise the network's StreamsPeerMax")
+	require.NoError(t, run(32, 0))
+	require.NoError(t, run(40, 48))
 }

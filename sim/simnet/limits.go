@@ -46,6 +46,9 @@ func (n *Node) full(tx *stm.Tx, waiting []inbound) bool {
 	return arrived >= n.cfg.AcceptMax
 }
 
+// StreamsPeerMax returns NodeConfig.StreamsPeerMax, or 0 if there is no limit.
+func (n *Node) StreamsPeerMax() int { return max(n.cfg.StreamsPeerMax, 0) }
+
 // streamLimit counts one node's ends of the streams that one side of a connection has opened. A nil
 // limit admits every stream.
 type streamLimit struct {
