@@ -59,8 +59,9 @@ func TestAPeerThatCrawlsHoldsUpACallForTenSeconds(t *testing.T) {
 	})
 }
 
+// The echoes are all known, so they would fall behind if the publisher rested after each window of them.
 func TestPublishersThatWaitTogetherLoseNothing(t *testing.T) {
-	const tasks, each = 50, 220
+	const tasks, each = 50, 400
 	simulate(t, func(w *world) {
 		a, b := w.member("0", memberPlan{}), w.member("b", memberPlan{Dial: []int{0}})
 		w.sleep(time.Second)
