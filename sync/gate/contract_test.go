@@ -81,6 +81,9 @@ func TestMisuseInATransactionPanics(t *testing.T) {
 		"one permit too many": func(tx *stm.Tx) { s.Release(tx, 2) },
 		"negative Allow":      func(tx *stm.Tx) { l.Allow(tx, -1) },
 		"negative Return":     func(tx *stm.Tx) { l.Return(tx, -1) },
+		"a size of zero":      func(tx *stm.Tx) { s.Resize(tx, 0) },
+		"a burst of zero":     func(tx *stm.Tx) { l.SetRate(tx, time.Second, 0) },
+		"negative Due":        func(tx *stm.Tx) { _, _ = l.Due(tx, -1) },
 		"no appender":         func(tx *stm.Tx) { raw.Release(tx, gate.Append) },
 		"no such mode":        func(tx *stm.Tx) { raw.TryAcquire(tx, gate.Write+1) },
 	} {

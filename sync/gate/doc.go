@@ -17,6 +17,9 @@
 // can be asked whether it would overflow (conduct of a peer), and waited for until it is empty (patience with a peer).
 // A Limiter with a burst of 1 lets pass at equal distances, as far as timers are on time: a leaky bucket used as a queue.
 //
+// Limits can change while tasks hold and wait: see [Semaphore.Resize] and [Limiter.SetRate]. [Limiter.Due] tells a
+// caller that was refused when to come again.
+//
 // Leases are locks on keys that end by themselves, looked at and taken in the transaction that decides what to do next.
 //
 // A bound by weight, of a queue's bytes say, is a queue and a Semaphore in one transaction: see the example of TryAcquire.
@@ -30,8 +33,9 @@
 //
 // # Bound and loss
 //
-// What is held never exceeds what was stated. Nothing is lost: a wait that ctx ends holds nothing and has moved nobody
-// else; if it was served at the same moment, it succeeds. Giving back never waits, so it commits under an ended ctx too.
+// What is held never exceeds what was stated, unless it was taken before a Resize. Nothing is lost: a wait that ctx ends holds
+// nothing and has moved nobody else; if it was served at the same moment, it succeeds.
+// Giving back never waits, so it commits under an ended ctx too.
 //
 // # Concurrency
 //
@@ -39,7 +43,7 @@
 //
 // # Errors
 //
-// [ErrNever] if more is wanted than there will ever be. Misuse panics: giving back what was not taken, or a
+// [ErrNever] if more is wanted than the present size or burst. Misuse panics: giving back what was not taken, or a
 // negative weight. A weight of zero is granted at once.
 //
 // # Limits

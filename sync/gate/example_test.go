@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
@@ -128,6 +129,29 @@ func ExampleLimiter() {
 	})
 	fmt.Println(r.Elapsed, r.Err)
 	// Output: 7s <nil>
+}
+
+// A server tells a refused client when to come again, before and after that client's rate is raised.
+func ExampleLimiter_Due() {
+	sim.Run(1, func(ctx context.Context) error {
+		l := gate.NewLimiter(time.Minute, 1)
+		retryAfter := func(tx *stm.Tx) (time.Duration, error) {
+			if l.Allow(tx, 1) {
+				return 0, nil
+			}
+			due, err := l.Due(tx, 1)
+			return due.Sub(env.Time(tx)), err
+		}
+		fmt.Println(stm.Atomically(ctx, retryAfter))
+		fmt.Println(stm.Atomically(ctx, retryAfter))
+		stm.Commit(ctx, func(tx *stm.Tx) { l.SetRate(tx, time.Second, 10) })
+		fmt.Println(stm.Atomically(ctx, retryAfter))
+		return nil
+	})
+	// Output:
+	// 0s <nil>
+	// 1m0s <nil>
+	// 1s <nil>
 }
 
 // Patience with a peer: each sign of progress fills the bucket, and what waits for progress also ends when it is empty.

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/stm"
@@ -47,8 +48,11 @@ func (l *Limiter) await(ctx context.Context, me *tokenWaiter) (err error) {
 		}
 	}()
 	err = stm.Do(ctx, func(tx *stm.Tx) error {
-		if ahead := me.ahead.Get(tx); ahead == me || ahead == nil && l.serve(tx, me) {
+		switch ahead := me.ahead.Get(tx); {
+		case ahead == me || ahead == nil && l.serve(tx, me):
 			return nil
+		case ahead == nil && me.tokens > l.rate.Get(tx).burst: // or it would hold up the line for ever
+			return ErrNever
 		}
 		return stm.ErrRetry
 	})
@@ -68,6 +72,21 @@ func (l *Limiter) serve(tx *stm.Tx, first *tokenWaiter) bool {
 	}
 	l.link(tx, nil, next)
 	return true
+}
+
+// paidAfterLine returns the value that l.paid will have once all waiters are served.
+func (l *Limiter) paidAfterLine(tx *stm.Tx) time.Time {
+	var line []*tokenWaiter
+	for w := l.last.Get(tx); w != nil; w = w.ahead.Get(tx) {
+		line = append(line, w)
+	}
+	r, paid := l.rate.Get(tx), l.paid.Get(tx)
+	for _, w := range slices.Backward(line) {
+		if w.tokens <= r.burst {
+			_, paid = r.quote(paid, w.tokens, w.arrived)
+		}
+	}
+	return paid
 }
 
 // link removes the waiters between two others. nil stands for either end of the line.

@@ -21,11 +21,15 @@ func TestSemaphoreModel(t *testing.T) {
 		size := rapid.IntRange(1, 5).Draw(rt, "size")
 		s, held := gate.NewSemaphore(size), 0
 		for range rapid.IntRange(0, 30).Draw(rt, "steps") {
+			if rapid.IntRange(0, 3).Draw(rt, "resize") == 0 {
+				size = rapid.IntRange(1, 5).Draw(rt, "size")
+				stm.Commit(context.Background(), func(tx *stm.Tx) { s.Resize(tx, size) })
+			}
 			undo, n := rapid.Bool().Draw(rt, "undo"), rapid.IntRange(1, 6).Draw(rt, "n")
 			back := held > 0 && rapid.Bool().Draw(rt, "release")
 			after := held
 			err := stm.Do(context.Background(), func(tx *stm.Tx) error {
-				require.Equal(rt, size-held, s.Free(tx))
+				require.Equal(rt, max(size-held, 0), s.Free(tx))
 				if back {
 					after = held - min(n, held)
 					s.Release(tx, min(n, held))

@@ -14,45 +14,69 @@ var ErrNever = errors.New("gate: more than there will ever be")
 
 // Semaphore is a number of permits, given to those who come in the order in which they come.
 type Semaphore struct {
-	size int
-	free *stm.Var[int]
-	line *prop.Line
+	firstSize int
+	size      *stm.Var[int]
+	free      *stm.Var[int] // negative while more are held than a smaller size allows
+	line      *prop.Line
 }
 
 // NewSemaphore makes a semaphore of size permits.
 func NewSemaphore(size int) *Semaphore {
+	checkSize(size)
+	return &Semaphore{
+		firstSize: size,
+		size:      stm.NewVar(size).Label("semaphore.size"),
+		free:      stm.NewVar(size).Label("semaphore.free"),
+		line:      prop.NewLine("semaphore"),
+	}
+}
+
+func checkSize(size int) {
 	if size < 1 {
 		panic("gate: a semaphore without permits")
 	}
-	return &Semaphore{size, stm.NewVar(size).Label("semaphore.free"), prop.NewLine("semaphore")}
+}
+
+// Resize changes the number of permits. A smaller semaphore takes no permit away from its holder, and grants none
+// until enough have been given back. A caller that wants more than the new size gets [ErrNever] when its turn comes.
+func (s *Semaphore) Resize(tx *stm.Tx, size int) {
+	checkSize(size)
+	if old := s.size.Get(tx); size != old {
+		s.size.Set(tx, size)
+		s.free.Set(tx, s.free.Get(tx)+(size-old))
+	}
 }
 
 // Label names the semaphore's Vars for dumps and traces, and returns the semaphore, which nobody uses yet.
 func (s *Semaphore) Label(name string) *Semaphore {
+	s.size.Label(name + ".size")
 	s.free.Label(name + ".free")
 	s.line.Label(name)
 	return s
 }
 
-// Props is the semaphore's contract.
+// Props is the semaphore's contract, with the size that NewSemaphore was given.
 func (s *Semaphore) Props() prop.Props {
-	return prop.Props{Order: prop.FIFO, Capacity: s.size, Full: prop.Waits, Fair: true}
+	return prop.Props{Order: prop.FIFO, Capacity: s.firstSize, Full: prop.Waits, Fair: true}
 }
 
 // Acquire takes n permits, and waits for them in line. With an error it has taken none. Zero permits are granted at
 // once, whoever waits.
 func (s *Semaphore) Acquire(ctx context.Context, n int) error {
-	if s.check(n); n > s.size {
+	if s.check(n); n > s.firstSize && n > s.size.Load(ctx) { // the first test spares most calls a step of a simulation
 		return ErrNever
 	}
 	if n == 0 {
 		return nil
 	}
 	_, err := prop.InLine(ctx, s.line, func(tx *stm.Tx) (none struct{}, err error) {
-		if !s.take(tx, n) {
-			return none, stm.ErrRetry
+		switch {
+		case s.take(tx, n):
+			return none, nil
+		case n > s.size.Get(tx): // or it would hold up the line for ever
+			return none, ErrNever
 		}
-		return none, nil
+		return none, stm.ErrRetry
 	})
 	return err
 }
@@ -81,7 +105,7 @@ func (s *Semaphore) Release(tx *stm.Tx, n int) {
 		return
 	}
 	free := s.free.Get(tx)
-	if n > s.size-free {
+	if n > s.size.Get(tx)-free {
 		panic("gate: released more permits than were acquired")
 	}
 	s.free.Set(tx, free+n)
@@ -97,7 +121,7 @@ func (s *Semaphore) With(ctx context.Context, n int, f func(ctx context.Context)
 }
 
 // Free is how many permits nobody has.
-func (s *Semaphore) Free(tx *stm.Tx) int { return s.free.Get(tx) }
+func (s *Semaphore) Free(tx *stm.Tx) int { return max(s.free.Get(tx), 0) }
 
 func (s *Semaphore) check(n int) {
 	if n < 0 {
