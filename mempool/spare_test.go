@@ -62,6 +62,26 @@ func TestRejectionsNeitherCloseNorGrowAFullJournal(t *testing.T) {
 	})
 }
 
+// Refused entries stay for K blocks even with Final, and on a chain that rests no block comes for them.
+func TestFinalJournalThatIsFullOfRefusedEntriesTakesOneTransaction(t *testing.T) {
+	withQueue(t, 1, Limits{LocalMax: 1}, func(ctx context.Context, r *queueRig) {
+		r.cfg.Final = true
+		r.run(ctx, func() {
+			for price := range 10 {
+				o := op{Account: "b", Price: price}
+				r.submit(ctx, nil, o)
+				r.submit(ctx, ErrFull, op{Account: "c"})
+				r.reject(ctx, errUnfit, o)
+				r.pause(ctx)
+				require.Equal(t, 1, query(ctx, r.pool.Stats).Local)
+			}
+			r.submit(ctx, nil, nth(0))
+			r.forge(ctx, nth(0))
+			r.submit(ctx, nil, nth(1))
+		})
+	})
+}
+
 // No block comes for a transaction whose predecessor is rejected, whether it is then queued or refused.
 func TestSparePlaceEndsWithItsRejectedPredecessor(t *testing.T) {
 	for _, queues := range []bool{true, false} {
