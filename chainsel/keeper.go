@@ -161,7 +161,7 @@ func (k *keeper[S]) commit(ctx context.Context, s *snapshot[S], written disk.Sna
 	b, err := new(store.Batch), written.Err
 	if err == nil {
 		k.disk.Keep(b, written)
-		err = k.supplant(b, s)
+		err = k.supplant(ctx, b, s)
 	}
 	if err == nil {
 		err = applied(ctx, k.disk.Store, b, store.Durable)
@@ -191,7 +191,11 @@ func applied(ctx context.Context, st store.Store, b *store.Batch, d store.Durabi
 
 // supplant drops what is not needed any more once s is stored. What no rollback passes is kept as the newest two. At the end of a life it is kept
 // beside s, and the oldest of what a rollback can still pass too: of many short lives none would ever leave a state that recall can begin from.
-func (k *keeper[S]) supplant(b *store.Batch, s *snapshot[S]) error {
+func (k *keeper[S]) supplant(ctx context.Context, b *store.Batch, s *snapshot[S]) error {
+	var wanted []chain.BlockNo
+	if k.cfg.KeepSnapshots != nil {
+		wanted = stm.Peek(ctx, k.cfg.KeepSnapshots)
+	}
 	stored, err := k.disk.Snapshots()
 	if err != nil {
 		return err
@@ -222,6 +226,7 @@ func (k *keeper[S]) supplant(b *store.Batch, s *snapshot[S]) error {
 				final--
 			}
 		case k.retain > 0 && (i == 0 || stored[i-1].At.BlockNo+k.retain > s.at.BlockNo): // the next one is too new
+		case slices.Contains(wanted, n):
 		default:
 			k.disk.Drop(b, n)
 		}

@@ -106,6 +106,18 @@ func TestPruningStopsAtRetainAndAtTheFloor(t *testing.T) {
 	}
 }
 
+func TestPruningStopsAtKeepFrom(t *testing.T) {
+	from, cfg := new(stm.Var[chain.BlockNo]), saving()
+	cfg.Retain, cfg.KeepFrom = 2, from.Get
+	s := stepped(t, cfg, counted(8)...)
+	assign(t, s.c.keeper.floor, 8)
+	for _, c := range []struct{ from, want chain.BlockNo }{{0, 0}, {3, 3}, {1, 3}, {math.MaxUint64, 6}} {
+		assign(t, from, c.from)
+		require.NoError(t, s.prune(t.Context()), "%v", c)
+		require.Equal(t, c.want, query(t.Context(), s.c.Base).BlockNo, "%v", c)
+	}
+}
+
 func TestLongHistoryIsPrunedInSteps(t *testing.T) {
 	cfg := saving()
 	cfg.Retain = 1
