@@ -17,7 +17,7 @@ func (d *diagnoser) checkForced(tx *stm.Tx, now diagnosis) health.Condition {
 	final := now.progress.BlockNo
 	// Only a finality gadget on a chain with forks can have its voters changed by force.
 	canBeForced := d.cfg.extensions.ForcedChange != nil && d.cfg.Engine.Forks != nil && d.cfg.Engine.ExternalFinality
-	if !canBeForced || now.still < d.cfg.stallAfter() {
+	if !canBeForced || !now.stalled {
 		return health.Condition{}
 	}
 	elsewhere := d.finalOnOtherBranches(tx, peers.answers, final)

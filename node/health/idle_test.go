@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/catalog/builtin"
+	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node/health"
@@ -50,6 +51,30 @@ func TestAQuietChainStaysReadyAndNamesAnAbsentValidator(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestALongWaitHidesNoStallWhileATransactionIsPending(t *testing.T) {
+	for _, protocol := range []string{"tendermint", "raft"} {
+		simulate(t, protocol, 4, 1, func(n network) {
+			n.Tune = func(_ int, _ *config, engine *catalog.EngineConfig) { engine.Idle = time.Hour }
+			transfer := func(nonce uint64) []byte {
+				return coin.Sign(nodetest.Key(0), n.Genesis.Hash(), coin.Transfer{To: nodetest.Address(1), Amount: 1, Fee: 1, Nonce: nonce}).Bytes()
+			}
+			n.Start(n.All()...)
+			n.Include(0, transfer(0))
+			n.Submit(0, transfer(3)) // behind a gap
+			n.stayHealthy(30, 0)
+			n.Include(0, transfer(1)) // the pause before it is no part of its wait
+			n.stayHealthy(2, 0)
+
+			n.Crash(2, 3)
+			n.Submit(0, transfer(2))
+			n.Within(15*time.Second, "a stall", n.Node(0).Stalled, 0)
+			require.False(n, n.await(health.NoQuorum, 0).Warning)
+			n.Start(2, 3)
+			n.await("", 0)
+		})
 	}
 }
 

@@ -25,6 +25,7 @@ func NewGadget(p host.Protocol, producer *node.Engine, c Config) (*node.Engine, 
 	if producer == nil || producer.Forks == nil || producer.Run == nil || producer.ExternalFinality {
 		return nil, errors.New("hosted: a gadget's producer must be an engine with Forks and Run, and without finality of its own")
 	}
+	c.Idle = 0 // it would hide a stall
 	g := &gadgetApp{branch: stm.NewVar[*host.Branch](nil).Label("hosted.branch")}
 	votes, err := newEngine(p, c, g)
 	if err != nil {
