@@ -57,11 +57,14 @@ func TestAQuietChainStaysReadyAndNamesAnAbsentValidator(t *testing.T) {
 func TestALongWaitHidesNoStallWhileATransactionIsPending(t *testing.T) {
 	for _, protocol := range []string{"tendermint", "raft"} {
 		simulate(t, protocol, 4, 1, func(n network) {
-			n.Tune = func(_ int, _ *config, engine *catalog.EngineConfig) { engine.Idle = time.Hour }
+			n.Tune = func(_ int, cfg *config, engine *catalog.EngineConfig) {
+				cfg.Ledger, engine.Idle = cfg.Ledger.(coin.Ledger).WithNonceQueue(), time.Hour
+			}
 			transfer := func(nonce uint64) []byte {
 				return coin.Sign(nodetest.Key(0), n.Genesis.Hash(), coin.Transfer{To: nodetest.Address(1), Amount: 1, Fee: 1, Nonce: nonce}).Bytes()
 			}
 			n.Start(n.All()...)
+			n.Sleep(time.Second)
 			n.Include(0, transfer(0))
 			n.Submit(0, transfer(3)) // behind a gap
 			n.stayHealthy(30, 0)
