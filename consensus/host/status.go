@@ -34,6 +34,10 @@ type Status struct {
 
 	Warning string `json:"warning,omitempty"` // see WarningNote
 
+	// SnapshotConflict names the members that sign other snapshots than this replica has saved: see
+	// Config.CompareSnapshots. Warning repeats it, unless the rules have one of their own.
+	SnapshotConflict string `json:"-"`
+
 	// EraConflict is the cause of a chain node's condition wrong_era. The node sets it; a bare replica leaves it empty.
 	EraConflict string `json:"era_conflict,omitempty"`
 

@@ -13,11 +13,13 @@ import (
 func (d *factDriver) status(tx *stm.Tx) Status {
 	s := d.gossip.progress.Get(tx)
 	set := d.members(tx)
-	s.Waiting = cmp.Or(d.exchange.waiting.Get(tx), s.Waiting)
+	s.Waiting = cmp.Or(d.exchange.waiting.Get(tx), d.exchange.explainLack(tx), s.Waiting)
 	s.Height = d.height(tx)
 	if set == nil { // no runner has published them yet
 		return s
 	}
+	s.SnapshotConflict = d.exchange.signed.conflict(tx, set)
+	s.Warning = cmp.Or(s.Warning, s.SnapshotConflict)
 	s.Rules = d.versions.status(tx)
 	s.Quorum = d.traits.Quorum(set.Total())
 
