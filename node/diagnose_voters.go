@@ -86,8 +86,12 @@ func checkWeakened(s host.Status) health.Condition {
 	if s.Warning == "" {
 		return health.Condition{}
 	}
-	return health.Condition{
+	c := health.Condition{
 		Kind: health.Weakened, Cause: s.Warning, Warning: true,
 		Remedy: "reconnect or remove the absent validators, and rule out a partition before you rely on new final blocks",
 	}
+	if s.Warning == s.SnapshotConflict {
+		c.Remedy = "if a release changes Config.Encode, finish its rollout; otherwise compare the states, and restore the nodes whose state is wrong"
+	}
+	return c
 }

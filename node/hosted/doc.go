@@ -37,6 +37,14 @@
 // Config.Timeout, they delay their vote by 2 to 8 timeouts and make a rival. A log's leader takes the median of the
 // members that it reaches, and in a tie the clock that better continues the chain's time.
 //
+// # Signed snapshots
+//
+// State sync needs state roots. With Config.SnapshotEvery, all nodes instead store a snapshot at the same
+// heights, and the validators sign its hash. A node whose next block is pruned takes one that has
+// the signatures of over a third of the weight. Peers pass those on, so it needs no link to a validator.
+// Equal states must therefore have equal encodings. node.Start refuses a ledger whose validators can
+// change, node.Config.States and pins. docs/state-sync.md describes the operation.
+//
 // # Concurrency
 //
 // An engine serves one node, for one start.
