@@ -13,8 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/bank"
@@ -178,7 +180,8 @@ func countStarts(ctx context.Context, st store.Store, key string) (byte, error) 
 	return count, ticket.Wait(ctx)
 }
 
-func TestAWrapperThatSetsConfigAttachDisplacesNoAttachmentOrData(t *testing.T) {
+// An entry of Config.Attachments uses the node's store, and so reaches all keys below "app/".
+func TestAWrapperThatAppendsAnAttachmentDisplacesNoOtherOrItsData(t *testing.T) {
 	starts := map[string]byte{}
 	counted := func(program tallyProgram, name string) tallyProgram {
 		return program.Attach(name, func(ctx context.Context, _ *registry.Scope, on attached) (_ []mesh.Session, err error) {
@@ -191,19 +194,67 @@ func TestAWrapperThatSetsConfigAttachDisplacesNoAttachmentOrData(t *testing.T) {
 	open := program.Open
 	program.Open = func(ctx context.Context, on spec.Node) (tallyConfig, error) {
 		cfg, err := open(ctx, on)
-		cfg.Attach = func(ctx context.Context, _ *registry.Scope, _ *node.Node[kvledger.State, kvledger.Tx], _ p2p.Network) ([]mesh.Session, error) {
+		start := func(ctx context.Context, _ *registry.Scope, _ *node.Node[kvledger.State, kvledger.Tx], _ p2p.Network) ([]mesh.Session, error) {
 			count, err := countStarts(ctx, on.Store, "app/starts")
-			starts[on.Name+" unnamed"] = count
+			starts[on.Name+" appended"] = count
 			if _, missing := on.Store.Get([]byte("app/inner/starts")); count == 2 && missing != nil {
 				panic("the keys of a named attachment have moved")
 			}
 			return nil, err
 		}
+		cfg.Attachments = append(cfg.Attachments, node.Attachment[kvledger.State, kvledger.Tx]{Name: "appended", Start: start})
 		return cfg, err
 	}
 	require.NoError(t, playTally(t, counted(program, "outer"), "steps: [{expect: {blocks: 1}}, {restart: node1}]"))
-	for _, name := range []string{"inner", "unnamed", "outer"} {
+	for _, name := range []string{"inner", "appended", "outer"} {
 		require.Equal(t, [2]byte{1, 2}, [2]byte{starts["node0 "+name], starts["node1 "+name]}, name)
+	}
+}
+
+// orders is the ledger of a pool that takes anything.
+type orders struct{}
+
+func (orders) Parse([]byte) (kvledger.Tx, error) { return kvledger.Tx{}, nil }
+
+func (orders) Check(s kvledger.State, _ kvledger.Tx) (kvledger.State, error) { return s, nil }
+
+func (orders) Transactions(chain.Block) ([][]byte, error) { return nil, nil }
+
+func openOrders(ctx context.Context, s *registry.Scope, st store.Store) error {
+	_, err := mempool.Open(ctx, s, mempool.Config[kvledger.State, kvledger.Tx]{
+		Ledger: orders{}, Store: st, K: 1,
+		Selection: func(*stm.Tx) (chain.Fragment, kvledger.State) {
+			return chain.NewFragment(chain.Tip{}), kvledger.State{}
+		},
+		Block: func(context.Context, chain.Point) (chain.Block, error) { return chain.Block{}, store.ErrNotFound },
+	})
+	return err
+}
+
+// Such a pool would erase the payments in the journal of the node's own.
+func TestAModuleOnTheNodesKeysFailsAtItsStart(t *testing.T) {
+	errs := map[string]error{}
+	program := tallyLedger()
+	open := program.Open
+	program.Open = func(ctx context.Context, on spec.Node) (tallyConfig, error) {
+		if on.Host != nil { // a node opens the ledger, and no command that only looks at it
+			errs["in Open"] = openOrders(ctx, on.Scope, on.Store)
+		}
+		cfg, err := open(ctx, on)
+		start := func(ctx context.Context, s *registry.Scope, _ *node.Node[kvledger.State, kvledger.Tx], _ p2p.Network) ([]mesh.Session, error) {
+			errs["in an attachment"] = openOrders(ctx, s, on.Store)
+			s.Go("later", func(ctx context.Context) error {
+				errs["in its task"] = openOrders(ctx, s, on.Store)
+				return nil
+			})
+			return nil, openOrders(ctx, s, store.Under(on.Store, "app/orders/"))
+		}
+		cfg.Attachments = append(cfg.Attachments, node.Attachment[kvledger.State, kvledger.Tx]{Name: "orders", Start: start})
+		return cfg, err
+	}
+	require.NoError(t, playTally(t, program, "steps: [{expect: {blocks: 1}}]"))
+	for _, where := range []string{"in Open", "in an attachment", "in its task"} {
+		require.ErrorContains(t, errs[where], "a node has them; give one of the two its own keys with store.Under", where)
 	}
 }
 

@@ -195,12 +195,13 @@ func TestPartsShareTheNetworkOfAnAttachment(t *testing.T) {
 		c.Must(err)
 		var running [2]stm.Var[*parts]
 		c.Tune = func(i int, cfg *node.Config[coin.State, coin.Transfer], _ *catalog.EngineConfig) {
-			cfg.Attach = func(ctx context.Context, s *registry.Scope, _ *node.Node[coin.State, coin.Transfer], network p2p.Network) ([]mesh.Session, error) {
+			start := func(ctx context.Context, s *registry.Scope, _ *node.Node[coin.State, coin.Transfer], network p2p.Network) ([]mesh.Session, error) {
 				peer := fmt.Sprint("n", 1-i)
 				p, err := startParts(ctx, s, network.(mesh.Network), i, p2p.PeerID(peer), peer)
 				running[i].Store(ctx, p)
 				return nil, err
 			}
+			cfg.Attachments = []node.Attachment[coin.State, coin.Transfer]{{Name: "parts", Start: start}}
 		}
 		c.Start(c.All()...)
 		c.Reach(2, c.All()...)

@@ -11,12 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node/testnet/spec"
-	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -35,23 +34,12 @@ func awaitCount(t *testing.T, ctx context.Context, v *stm.Var[int], want int) {
 }
 
 func (m *mounting) app(t *testing.T) *app.App {
-	program := core.Spec()
-	open := program.Open
-	program.Open = func(ctx context.Context, on spec.Node) (core.Config, error) {
-		require.ErrorContains(t, on.Mount(on.Scope, m.routes(on)), "needs the scope that node.Config.Attach gets")
-		cfg, err := open(ctx, on)
-		cfg.Attach = func(ctx context.Context, s *registry.Scope, _ *core.Node, _ p2p.Network) ([]mesh.Session, error) {
-			defer add(ctx, &m.mounts, 1)
-			return nil, on.Mount(s, m.routes(on))
-		}
-		return cfg, err
-	}
-	a, err := app.New(program)
+	a, err := app.New(core.Spec().Attach("own", m.start))
 	require.NoError(t, err)
 	return a
 }
 
-func (m *mounting) routes(on spec.Node) http.Handler {
+func (m *mounting) routes(on spec.Attached[coin.State, coin.Transfer]) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("PUT /sign", func(w http.ResponseWriter, r *http.Request) {
 		content, _ := io.ReadAll(r.Body)
@@ -88,22 +76,25 @@ func TestAProgramsOwnRoutes(t *testing.T) {
 		r, _ := started(t, ctx, s, cfg)
 		awaitCount(t, ctx, &m.mounts, 1)
 		signs := func(url string) {
-			_, signature := request(t, http.MethodPut, url+"/app/sign", "text")
+			status, signature := request(t, http.MethodPut, url+"/app/own/sign", "text")
+			for status == http.StatusServiceUnavailable { // the routes are mounted a moment after the start has returned
+				status, signature = request(t, http.MethodPut, url+"/app/own/sign", "text")
+			}
 			require.NoError(t, sign.Domain{Kind: "app/test", Genesis: h.Genesis.Hash()}.Verify(h.Nodes[0].Leader.Public(), []byte("text"), signature))
 		}
 		signs(r.URL())
 		signs(r.PublicURL())
 
 		for range 64 {
-			speak(t, strings.TrimPrefix(r.PublicURL(), "http://"), "GET /app/wait HTTP/1.1\r\nHost: localhost\r\n\r\n")
+			speak(t, strings.TrimPrefix(r.PublicURL(), "http://"), "GET /app/own/wait HTTP/1.1\r\nHost: localhost\r\n\r\n")
 		}
 		awaitCount(t, ctx, &m.waiting, 64)
-		status, _ := request(t, http.MethodPut, r.PublicURL()+"/app/sign", "")
+		status, _ := request(t, http.MethodPut, r.PublicURL()+"/app/own/sign", "")
 		require.Equal(t, http.StatusServiceUnavailable, status)
 		fetch(t, r.PublicURL()+"/status")
 		signs(r.URL())
 
-		speak(t, strings.TrimPrefix(r.URL(), "http://"), "GET /app/panic HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		speak(t, strings.TrimPrefix(r.URL(), "http://"), "GET /app/own/panic HTTP/1.1\r\nHost: localhost\r\n\r\n")
 		failed := await(t, ctx, r, func(s api.Status) bool { return s.Attachment.Failure != "" })
 		require.Contains(t, failed.Attachment.Panic, "planted")
 		require.NotContains(t, fetch(t, r.PublicURL()+"/status"), "planted")

@@ -22,7 +22,7 @@ import (
 
 // start is a named attachment with the routes of m, and one that shows an option.
 func (m *mounting) start(ctx context.Context, s *registry.Scope, on spec.Attached[coin.State, coin.Transfer]) ([]mesh.Session, error) {
-	on.Routes.Handle("/", m.routes(spec.Node{}))
+	on.Routes.Handle("/", m.routes(on))
 	on.Routes.HandleFunc("GET /word", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, on.Options["word"]) })
 	add(ctx, &m.mounts, 1)
 	return nil, nil

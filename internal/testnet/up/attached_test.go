@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/app"
@@ -38,21 +39,15 @@ var whoKind = request.Kind[bool, string]{Name: "who", Version: 1, QuestionBytes:
 
 // AttachedApp returns a program whose nodes answer with their names. Its node1 has a bug, unless that is "".
 func AttachedApp(bug string) *app.App {
-	program := core.Spec()
-	open := program.Open
-	program.Open = func(ctx context.Context, on spec.Node) (core.Config, error) {
-		cfg, err := open(ctx, on)
-		cfg.Attach = func(ctx context.Context, s *registry.Scope, _ *core.Node, network p2p.Network) ([]mesh.Session, error) {
-			if on.Name == "node1" {
-				if err := misbehave(ctx, on.Store, bug); err != nil {
-					return nil, err
-				}
+	program := core.Spec().Attach("who", func(ctx context.Context, s *registry.Scope, on spec.Attached[coin.State, coin.Transfer]) ([]mesh.Session, error) {
+		if on.Name == "node1" {
+			if err := misbehave(ctx, on.Store, bug); err != nil {
+				return nil, err
 			}
-			e, err := request.NewEndpoint(ctx, s, network, whoKind, func(context.Context, p2p.PeerID, bool) (string, error) { return on.Name, nil })
-			return []mesh.Session{e.Session()}, err
 		}
-		return cfg, err
-	}
+		e, err := request.NewEndpoint(ctx, s, on.Network, whoKind, func(context.Context, p2p.PeerID, bool) (string, error) { return on.Name, nil })
+		return []mesh.Session{e.Session()}, err
+	})
 	a, err := app.New(program)
 	if err != nil {
 		panic(err)
@@ -62,7 +57,7 @@ func AttachedApp(bug string) *app.App {
 
 // misbehave notes its first call in the store, so that a restart does not repeat it.
 func misbehave(ctx context.Context, st store.Store, bug string) error {
-	key, b := []byte("app/called"), new(store.Batch)
+	key, b := []byte("called"), new(store.Batch)
 	_, err := st.Get(key)
 	first := err != nil
 	b.Put(key, []byte{1})
@@ -96,8 +91,8 @@ func TestTheVerdictCoversAttachments(t *testing.T) {
 	for bug, verdict := range map[string]string{
 		"":            "",
 		"fails once":  "",
-		"fails":       "node1: the tasks and sessions of Config.Attach have failed: Attach: planted",
-		"panics once": `node1: the tasks and sessions of Config.Attach have failed: registry: panic in "Attach": planted`,
+		"fails":       "node1: the tasks and sessions of the attachment who have failed: Attach: planted",
+		"panics once": `node1: the tasks and sessions of the attachment who have failed: registry: panic in "Attach": planted`,
 	} {
 		t.Run(bug, func(t *testing.T) {
 			output, err := playAttached(t, bug, steps, Options{Simulate: true, Slot: time.Second})
@@ -117,7 +112,7 @@ func TestAPanicInAChildProcessIsLoggedAndJudged(t *testing.T) {
 	t.Setenv(AttachedBug, "panics once")
 	const steps = "[{expect: {blocks: 2, within: 2m}}, {restart: node1}, {expect: {blocks: 2, within: 2m}}]"
 	output, err := playAttached(t, "", steps, Options{Processes: true, Slot: 200 * time.Millisecond})
-	require.ErrorContains(t, err, `node1: the tasks and sessions of Config.Attach have failed: registry: panic in "Attach": planted`)
+	require.ErrorContains(t, err, `node1: the tasks and sessions of the attachment who have failed: registry: panic in "Attach": planted`)
 	require.Regexp(t, `\[node1\] .*up\.misbehave`, output)
 }
 

@@ -103,9 +103,17 @@ func simulate(t *testing.T, attachOf func(i int) attachFunc, script func(*cluste
 		var err error
 		c.Genesis.Ledger, err = coin.EncodeAllocations(nodetest.Funds(2, 1000))
 		c.Must(err)
-		c.Tune = func(i int, cfg *config, _ *catalog.EngineConfig) { cfg.Attach = attachOf(i) }
+		c.Tune = func(i int, cfg *config, _ *catalog.EngineConfig) { cfg.Attachments = only(attachOf(i)) }
 		script(c)
 	}))
+}
+
+// only returns the list of one attachment, or none for nil.
+func only(a attachFunc) []named {
+	if a == nil {
+		return nil
+	}
+	return []named{{Name: "only", Start: a}}
 }
 
 func always(a attachFunc) func(int) attachFunc { return func(int) attachFunc { return a } }

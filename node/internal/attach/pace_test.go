@@ -76,7 +76,7 @@ func TestTwentyGreedyClientsDoNotCrowdTheScheduler(t *testing.T) {
 		require.NoError(t, err)
 		cfg, err := nodetest.OpenCoin(ctx, g, st)
 		require.NoError(t, err)
-		cfg.Genesis, cfg.Store, cfg.Network, cfg.Peers, cfg.Attach = g, st, server, peers.NewLedger(peers.Config{}), b.attach
+		cfg.Genesis, cfg.Store, cfg.Network, cfg.Peers, cfg.Attachments = g, st, server, peers.NewLedger(peers.Config{}), only(b.attach)
 		cfg.Engine, err = tendermint(t).Engine(catalog.EngineConfig{Genesis: g, Key: nodetest.Key(0), Store: st})
 		require.NoError(t, err)
 		_, err = node.Start(ctx, s, cfg)

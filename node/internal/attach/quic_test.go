@@ -58,7 +58,7 @@ func (u *unread) Start(ctx context.Context, s *registry.Scope, b *bubbletest.Boo
 	for i := range unreadSessions {
 		sessions = append(sessions, session(i, u.write, u.write))
 	}
-	cfg.Attach = returning(sessions...)
+	cfg.Attachments = only(returning(sessions...))
 	n, err := node.Start(ctx, s, cfg)
 	u.nodes[b.Machine].Store(n)
 	return err

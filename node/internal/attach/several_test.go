@@ -21,11 +21,11 @@ import (
 
 type named = node.Attachment[coin.State, coin.Transfer]
 
-// simulateNamed runs a script on nodes that have started with the same attachments, and with serveEcho as Config.Attach.
+// simulateNamed runs a script on nodes that have started with the same attachments, and with serveEcho as a further one.
 func simulateNamed(t *testing.T, attachments []named, script func(*cluster)) {
 	simulate(t, always(nil), func(c *cluster) {
 		c.Tune = func(_ int, cfg *config, _ *catalog.EngineConfig) {
-			cfg.Attachments, cfg.Attach = attachments, serveEcho
+			cfg.Attachments = append(only(serveEcho), attachments...)
 		}
 		startAll(c)
 		script(c)
