@@ -95,7 +95,7 @@ func withRollCall(program tallyProgram, name string) tallyProgram {
 				if err := stm.Await(ctx, func(tx *stm.Tx) bool { return heard.Get(tx) > i }); err != nil {
 					return err
 				}
-				if _, err := on.Send(ctx, "add", spec.Args{"name": name, "by": on.Options["step"]}); err != nil {
+				if _, err := on.Send(ctx, fmt.Sprint("heard ", i), "add", spec.Args{"name": name, "by": on.Options["step"]}); err != nil {
 					panic(err)
 				}
 				return nil
@@ -119,20 +119,21 @@ steps:
 
 // Equal transactions with one nonce would count as one. The second start of node0 finds the first start's
 // transactions in its pool, because the chain has no quorum.
-func TestSendGivesEachTransactionItsOwnNonce(t *testing.T) {
+func TestSendGivesEachNameItsOwnNonce(t *testing.T) {
 	program := tallyLedger().Attach("a", func(ctx context.Context, s *registry.Scope, on attached) ([]mesh.Session, error) {
 		if err := env.Sleep(ctx, time.Second); err != nil || on.Name != "node0" { // until the others are down
 			return nil, err
 		}
-		for range 8 {
+		starts, err := countStarts(ctx, on.Store, "starts")
+		for i := range 8 * int(starts) { // the second start repeats the names of the first, and has as many new ones
 			s.Go("send", func(ctx context.Context) error {
-				if _, err := on.Send(ctx, "add", spec.Args{"name": "x", "by": "1"}); err != nil {
+				if _, err := on.Send(ctx, fmt.Sprint(i), "add", spec.Args{"name": "x", "by": "1"}); err != nil {
 					panic(err)
 				}
 				return nil
 			})
 		}
-		return nil, nil
+		return nil, err
 	})
 	require.NoError(t, playTally(t, program, `steps:
   - kill: [node1, node2]
@@ -140,6 +141,7 @@ func TestSendGivesEachTransactionItsOwnNonce(t *testing.T) {
   - restart: node0
   - wait: 3s
   - restart: [node1, node2]
+  - expect: {blocks: 3}
   - expect: {query: tallies/x, value: {Sum: 16}}
 `))
 }
@@ -148,12 +150,13 @@ func TestSendNamesItsMistakes(t *testing.T) {
 	var errs []error
 	program := tallyLedger().Attach("a", func(ctx context.Context, _ *registry.Scope, on attached) ([]mesh.Session, error) {
 		if on.Name == "node0" {
-			for _, args := range []spec.Args{{"name": "x"}, {"name": "x", "by": "1", "fee": "1001"}, {"name": "x", "by": "1"}} {
-				_, err := on.Send(ctx, "add", args)
+			for _, args := range []spec.Args{{"name": "x"}, {"name": "x", "by": "1", "fee": "1001"}, {"name": "x", "by": "1"}, {"name": "x", "by": "2"}} {
+				_, err := on.Send(ctx, "one name", "add", args)
 				errs = append(errs, err)
 			}
-			_, err := on.Send(ctx, "", nil)
-			errs = append(errs, err)
+			_, err := on.Send(ctx, "another", "", nil)
+			_, nameless := on.Send(ctx, "", "add", spec.Args{"name": "x", "by": "1"})
+			errs = append(errs, err, nameless)
 			require.ErrorContains(t, err, on.AccountKey.Public().String())
 		}
 		return nil, nil
@@ -161,8 +164,10 @@ func TestSendNamesItsMistakes(t *testing.T) {
 	require.NoError(t, playTally(t, program, "steps: [{expect: {query: tallies/x, value: {Sum: 1}}}]"))
 	require.ErrorContains(t, errs[0], "by is missing")
 	require.ErrorContains(t, errs[1], "1001")
-	require.NoError(t, errs[2])
-	require.ErrorContains(t, errs[3], "no such action: want one of [add]")
+	require.NoError(t, errs[2], "a payment that was refused at once leaves its name free")
+	require.ErrorIs(t, errs[3], spec.ErrOtherPayment)
+	require.ErrorContains(t, errs[4], `no action "": want one of [add]`)
+	require.ErrorContains(t, errs[5], "its name has 0 bytes")
 }
 
 // countStarts raises a number in a store, and returns it.

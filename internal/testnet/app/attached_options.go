@@ -37,7 +37,7 @@ func optionName(a spec.Attachment, option spec.Field) string { return a.Name + "
 // AttachmentOptions returns the options of all attachments, under the names of their flags.
 func (a *App) AttachmentOptions() (fields []spec.Field) {
 	for _, attachment := range a.attachments {
-		for _, f := range attachment.Options {
+		for _, f := range append(slices.Clip(attachment.Options), resumeOption()) {
 			f.Name = optionName(attachment, f)
 			fields = append(fields, f)
 		}

@@ -28,6 +28,9 @@ func Restore(ctx context.Context, st store.Store, checkpoint io.Reader, cfg reco
 	if err != nil {
 		return sum, err
 	}
+	if err := markIncomplete(ctx, st); err != nil {
+		return sum, err
+	}
 	cfg.Protocol = entry.Protocol
 	return sum, recovery.Rejoin(ctx, st, cfg)
 }

@@ -48,9 +48,13 @@ type Provided struct {
 	// AccountKey belongs to this attachment on this node, also on a full node. It follows from the node's host
 	// key and the attachment's name. The commands up, scenario and init fund its account.
 	AccountKey sign.PrivateKey
-	// Send signs one of the ledger's actions with AccountKey and the next nonce, as the tx command would. It
-	// returns once the node's pool has the transaction. Several tasks may call it at once.
-	Send func(ctx context.Context, action string, args Args) (chain.Hash, error)
+	// Send makes the payment with a name, once: it signs one of the ledger's actions with AccountKey, as the tx
+	// command would, and stores the transaction under the name. A repeat, also after a restart, returns the same
+	// hash and pays nothing more. The name has 1 to 256 bytes, and is never forgotten.
+	//
+	// Send returns once the node's pool or a block has the transaction. Several tasks may call it at once.
+	// See [ErrOtherPayment] and the errors beside it.
+	Send func(ctx context.Context, name, action string, args Args) (chain.Hash, error)
 }
 
 // Host is what a program that runs nodes gives to their named attachments. Package testnet implements it.
@@ -118,7 +122,7 @@ func (h noHost) Provide(string) Provided {
 	for _, f := range h.attachment.Options {
 		options[f.Name] = f.Default
 	}
-	return Provided{Options: options, Send: func(context.Context, string, Args) (chain.Hash, error) {
+	return Provided{Options: options, Send: func(context.Context, string, string, Args) (chain.Hash, error) {
 		return chain.Hash{}, errors.New("spec: the attachment has no account, because Node.Host is nil")
 	}}
 }
