@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
+
+	"github.com/libp2p/go-libp2p/core/host"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
@@ -55,7 +58,15 @@ type Provided struct {
 	// Send returns once the node's pool or a block has the transaction. Several tasks may call it at once.
 	// See [ErrOtherPayment] and the errors beside it.
 	Send func(ctx context.Context, name, action string, args Args) (chain.Hash, error)
+
+	// Libp2p returns the node's libp2p host, for a protocol such as gossipsub or a DHT. Give it the attachment's
+	// scope: all that is registered on the result ends with that, and its Close leaves the node's host open.
+	// The error wraps [ErrNoLibp2p] in a simulation, on a sentry, and on a validator behind sentries.
+	Libp2p func(s *registry.Scope) (host.Host, error)
 }
+
+// ErrNoLibp2p is wrapped with the reason why [Provided.Libp2p] returns no host.
+var ErrNoLibp2p = errors.New("this node gives its attachments no libp2p host")
 
 // Host is what a program that runs nodes gives to their named attachments. Package testnet implements it.
 type Host interface {
@@ -122,9 +133,13 @@ func (h noHost) Provide(string) Provided {
 	for _, f := range h.attachment.Options {
 		options[f.Name] = f.Default
 	}
-	return Provided{Options: options, Send: func(context.Context, string, string, Args) (chain.Hash, error) {
-		return chain.Hash{}, errors.New("spec: the attachment has no account, because Node.Host is nil")
-	}}
+	return Provided{
+		Options: options,
+		Send: func(context.Context, string, string, Args) (chain.Hash, error) {
+			return chain.Hash{}, errors.New("spec: the attachment has no account, because Node.Host is nil")
+		},
+		Libp2p: func(*registry.Scope) (host.Host, error) { return nil, fmt.Errorf("%w: Node.Host is nil", ErrNoLibp2p) },
+	}
 }
 
 // Mount implements Host.
