@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cometbft/cometbft/abci/example/kvstore"
-	comet "github.com/cometbft/cometbft/abci/types"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus"
@@ -15,11 +13,16 @@ import (
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 // idleAdapter returns the adapter of a node without a quorum, for a test that takes the host's place.
-func idleAdapter(t *testing.T, app comet.Application) *adapter {
-	n := newCluster(t, tendermint.Protocol(), 3).start(3, app)
+func idleAdapter(t *testing.T, app application) *adapter {
+	return idleAdapterOn(t, serveApp(t, app))
+}
+
+func idleAdapterOn(t *testing.T, app string) *adapter {
+	n := newCluster(t, tendermint.Protocol(), 3).startOn(3, app, store.NewMemory())
 	n.reach(0)
 	return n.newAdapter(t.Context())
 }
@@ -97,7 +100,7 @@ func TestStaleBlockIsHeldBack(t *testing.T) {
 }
 
 func TestEvidenceReachesTheApplication(t *testing.T) {
-	a, ctx := idleAdapter(t, kvstore.NewInMemoryApplication()), t.Context()
+	a, ctx := idleAdapterOn(t, serveKVStore(t)), t.Context()
 	apply := func(payload []byte, faulty ...consensus.Member) {
 		_, err := a.Apply(ctx, consensus.Decided{Height: a.view.Load(ctx).Decision + 1, Payload: payload, Faulty: faulty})
 		require.NoError(t, err)
@@ -111,7 +114,7 @@ func TestEvidenceReachesTheApplication(t *testing.T) {
 
 func TestFullMempoolPushesBack(t *testing.T) {
 	ctx := t.Context()
-	n := newCluster(t, tendermint.Protocol(), 3).start(3, kvstore.NewInMemoryApplication())
+	n := newCluster(t, tendermint.Protocol(), 3).startKVStore(3)
 	n.reach(0)
 	a := n.newAdapter(ctx)
 	for i := range poolTxsMax - 1 {

@@ -11,8 +11,9 @@ import (
 	"testing"
 	"time"
 
-	comet "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
+	cometpb "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -229,7 +230,7 @@ func (o *oracle) PrepareProposal(ctx context.Context, r *comet.PrepareProposalRe
 			assert.Empty(o.t, v.ExtensionSignature)
 			continue
 		}
-		content := types.VoteExtensionSignBytes("test", &typespb.Vote{Height: r.Height - 1, Round: r.LocalLastCommit.Round, Extension: v.VoteExtension})
+		content := types.VoteExtensionSignBytes("test", &cometpb.Vote{Height: r.Height - 1, Round: r.LocalLastCommit.Round, Extension: v.VoteExtension})
 		assert.True(o.t, ed25519.Verify(update(i, 0).PubKeyBytes, content, v.ExtensionSignature))
 		assert.Equal(o.t, extensionOf(i, r.Height-1), v.VoteExtension)
 		signers = append(signers, i)
@@ -286,7 +287,7 @@ func TestVoteExtensionsBeginOnlyInTheFuture(t *testing.T) {
 
 // copier makes a transaction of each extension, whatever the room.
 type copier struct {
-	comet.BaseApplication
+	baseApp
 	extension []byte
 }
 

@@ -3,7 +3,8 @@ package abci
 import (
 	"testing"
 
-	comet "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
+	cometpb "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/require"
 
@@ -16,7 +17,7 @@ import (
 // rivalVote returns a validator's true vote for a block, and an edited one for another header.
 func rivalVote(b *types.LightBlock, i int, edit func(*types.Vote)) *types.DuplicateVoteEvidence {
 	signer := signingAs(i, nil)
-	first := &types.Vote{Type: types.PrecommitType, Height: b.Height, BlockID: b.Commit.BlockID, Timestamp: b.Time, ValidatorAddress: blocks.AddressOf(testKey(i).Public())}
+	first := &types.Vote{Type: cometpb.PrecommitType, Height: b.Height, BlockID: b.Commit.BlockID, Timestamp: b.Time, ValidatorAddress: blocks.AddressOf(testKey(i).Public())}
 	second := first.Copy()
 	second.BlockID.Hash = hashOf(nil)
 	edit(second)
@@ -107,7 +108,7 @@ func TestFalseEvidenceOfHeadersIsRefused(t *testing.T) {
 		"same header":  func(v *types.Vote) { v.BlockID.Hash = b.Hash() },
 		"for nil":      func(v *types.Vote) { v.BlockID = types.BlockID{} },
 		"other height": func(v *types.Vote) { v.Height++ },
-		"prevote":      func(v *types.Vote) { v.Type = types.PrevoteType },
+		"prevote":      func(v *types.Vote) { v.Type = cometpb.PrevoteType },
 	} {
 		require.ErrorContains(t, n.provider().ReportEvidence(ctx, rivalVote(b, 0, edit)), blocks.ErrFalseEvidence.Error(), name)
 	}

@@ -3,7 +3,7 @@ package abci
 import (
 	"testing"
 
-	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
+	typespb "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain/sign"

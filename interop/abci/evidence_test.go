@@ -5,8 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/cometbft/cometbft/abci/example/kvstore"
-	comet "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/stretchr/testify/require"
 
@@ -66,7 +65,7 @@ func accuseAndRemove(t *testing.T, a *adapter, removal string) {
 }
 
 func TestKVStoreSurvivesAnOffenderThatItHasRemoved(t *testing.T) {
-	a := idleAdapter(t, kvstore.NewInMemoryApplication())
+	a := idleAdapterOn(t, serveKVStore(t))
 	accuseAndRemove(t, a, powerTx(2, 0))
 	require.EqualValues(t, 9, a.view.Load(t.Context()).Next.Power(testKey(1).Public()))
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	comet "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain/sign"

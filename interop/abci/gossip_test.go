@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	comet "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/tendermint"

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cometbft/cometbft/abci/example/kvstore"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus"
@@ -34,10 +33,10 @@ func TestAValidatorWithALaterGenesisIsNamed(t *testing.T) {
 	c := newCluster(t, tendermint.Protocol(), 4)
 	var first *testNode
 	for i := range 3 {
-		first = c.start(i, kvstore.NewInMemoryApplication())
+		first = c.startKVStore(i)
 	}
 	c.editGenesis(`"genesis_time":"20`, `"genesis_time":"21`)
-	other := c.start(3, kvstore.NewInMemoryApplication())
+	other := c.startKVStore(3)
 	first.awaitCondition(health.Unreachable, `\(other genesis or protocol\): node3`)
 	first.awaitCondition(health.AbsentValidators, validatorName(consensus.ID(update(3, 0).PubKeyBytes))+", with weight 10 of 40; weight 3 may still fail")
 	other.awaitCondition(health.Starting, "the genesis starts at 21")
@@ -49,10 +48,10 @@ func TestAChainWithoutEmptyBlocksNamesAStoppedValidator(t *testing.T) {
 	c.base.EmptyInterval = time.Hour
 	var first *testNode
 	for i := range 3 {
-		first = c.start(i, kvstore.NewInMemoryApplication())
+		first = c.startKVStore(i)
 	}
 	first.reach(1)
-	last := c.start(3, kvstore.NewInMemoryApplication())
+	last := c.startKVStore(3)
 
 	// The last validator has missed the first block, and only a transaction gives it another turn.
 	ctx, cancel := env.WithTimeout(t.Context(), 2*time.Minute) // against a hang

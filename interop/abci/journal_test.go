@@ -8,14 +8,14 @@ import (
 	"slices"
 	"sync/atomic"
 
-	comet "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 )
 
 // journal is an application whose state lists a hash of every FinalizeBlock request. It fails on
 // calls out of order, and has a snapshot at every fifth height. Its transactions are "power I N",
 // "until HEIGHT", which is never proposed, and anything else.
 type journal struct {
-	comet.BaseApplication
+	baseApp
 	state, staged []byte
 	restoring     []byte
 	retried       bool

@@ -16,7 +16,8 @@ import (
 
 	"github.com/cometbft/cometbft/abci/example/kvstore"
 	abciserver "github.com/cometbft/cometbft/abci/server"
-	comet "github.com/cometbft/cometbft/abci/types"
+	v040 "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	cometjson "github.com/cometbft/cometbft/libs/json"
 	rpcclient "github.com/cometbft/cometbft/rpc/client/http"
@@ -44,7 +45,14 @@ func update(i int, power int64) comet.ValidatorUpdate {
 	return comet.ValidatorUpdate{PubKeyType: "ed25519", PubKeyBytes: key[:], Power: power}
 }
 
-func powerTx(i int, power int64) string { return string(kvstore.MakeValSetChangeTx(update(i, power))) }
+// cometUpdate is update in the form of CometBFT v0.40.
+func cometUpdate(i int, power int64) v040.ValidatorUpdate {
+	return v040.Ed25519ValidatorUpdate(update(i, power).PubKeyBytes, power)
+}
+
+func powerTx(i int, power int64) string {
+	return string(kvstore.MakeValSetChangeTx(cometUpdate(i, power).PubKey, power))
+}
 
 // SocketPath returns a new path that is short enough for a Unix socket.
 func SocketPath(t testing.TB) string {
@@ -54,13 +62,22 @@ func SocketPath(t testing.TB) string {
 	return filepath.Join(dir, "app")
 }
 
-// serveApp runs an application in CometBFT's socket server.
-func serveApp(t testing.TB, app comet.Application) (address string) {
+// serveApp runs an application that has the messages of CometBFT v1.0.
+func serveApp(t testing.TB, app application) (address string) {
+	return serveRaw(t, (&appServer{app: app}).serve)
+}
+
+// serveCometApp runs an application in the socket server of CometBFT v0.40.
+func serveCometApp(t testing.TB, app v040.Application) (address string) {
 	address = "unix://" + SocketPath(t)
 	server := abciserver.NewSocketServer(address, app)
 	require.NoError(t, server.Start())
 	t.Cleanup(func() { require.NoError(t, server.Stop()) })
 	return address
+}
+
+func serveKVStore(t testing.TB) (address string) {
+	return serveCometApp(t, kvstore.NewInMemoryApplication())
 }
 
 // serveRaw calls handle for each connection.
@@ -88,7 +105,7 @@ type cluster struct {
 func newCluster(t testing.TB, p host.Protocol, validators int) *cluster {
 	c := &cluster{TB: t, net: simnet.New(simnet.Config{Latency: time.Millisecond})}
 	c.base = Config{Protocol: p, Timeout: 300 * time.Millisecond, Interval: 5 * time.Millisecond, EmptyInterval: 30 * time.Millisecond}
-	doc := types.GenesisDoc{ChainID: "test"}
+	doc := blocks.GenesisDoc{ChainID: "test"}
 	for i := range validators {
 		doc.Validators = append(doc.Validators, types.GenesisValidator{PubKey: ed25519.PubKey(update(i, 0).PubKeyBytes), Power: 10})
 		c.base.Peers = append(c.base.Peers, fmt.Sprint("node", i))
@@ -124,8 +141,12 @@ type testNode struct {
 	stop  func()
 }
 
-func (c *cluster) start(i int, app comet.Application) *testNode {
+func (c *cluster) start(i int, app application) *testNode {
 	return c.startOn(i, serveApp(c.TB, app), store.NewMemory())
+}
+
+func (c *cluster) startKVStore(i int) *testNode {
+	return c.startOn(i, serveKVStore(c.TB), store.NewMemory())
 }
 
 func (c *cluster) startOn(i int, app string, st store.Store) *testNode {
@@ -142,7 +163,7 @@ func (c *cluster) run(node *Node) *testNode {
 	n.stop = func() { cancel(); running.Wait(); server.Close() }
 	c.Cleanup(n.stop)
 	var err error
-	n.rpc, err = rpcclient.New(server.URL)
+	n.rpc, err = rpcclient.New(server.URL, "/websocket")
 	require.NoError(c, err)
 	return n
 }
@@ -222,7 +243,7 @@ func afterEmptyBlock(t *testing.T, s blocks.State, votes ...blocks.DoubleVote) b
 }
 
 // attached returns a node that is connected to its application and runs no task, for a test that takes their place.
-func (c *cluster) attached(i int, app comet.Application, st store.Store) *Node {
+func (c *cluster) attached(i int, app application, st store.Store) *Node {
 	address := serveApp(c.TB, app)
 	n, err := New(c.config(i, address, st))
 	require.NoError(c, err)

@@ -1,8 +1,10 @@
 package abci
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"net"
 	"strings"
@@ -10,7 +12,8 @@ import (
 	"testing"
 
 	"github.com/cometbft/cometbft/abci/example/kvstore"
-	comet "github.com/cometbft/cometbft/abci/types"
+	v040 "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
 	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/require"
@@ -106,7 +109,7 @@ func TestRefusalsNameTheCause(t *testing.T) {
 		_, err := New(c.config(0, c.base.App, store.NewMemory()))
 		require.ErrorContains(t, err, cause)
 	}
-	params := types.DefaultConsensusParams().ToProto()
+	params := blocks.DefaultParams().ToProto()
 	params.Validator.PubKeyTypes = []string{"secp256k1"}
 	err := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{onInit: comet.InitChainResponse{ConsensusParams: &params}}).failure()
 	require.ErrorIs(t, err, ErrUnsupported)
@@ -124,20 +127,21 @@ func interruptCommit(t *testing.T, app string, after bool) (address string) {
 			return
 		}
 		defer server.Close()
-		for q := new(comet.Request); comet.ReadMessage(node, q) == nil; {
+		var frame bytes.Buffer // it is passed on as it came, since decoding drops the fields of other versions
+		for q := new(comet.Request); v040.ReadMessage(io.TeeReader(node, &frame), q) == nil; frame.Reset() {
 			if finalize := q.GetFinalizeBlock(); finalize != nil {
 				armed.Store(len(finalize.Txs) > 0)
 			}
 			fails := q.GetCommit() != nil && armed.Load() && !done.Swap(true)
 			r := new(comet.Response)
 			if !fails || after {
-				err = errors.Join(comet.WriteMessage(q, server), comet.WriteMessage(comet.ToFlushRequest(), server),
-					comet.ReadMessage(server, r), comet.ReadMessage(server, new(comet.Response)))
+				err = errors.Join(errorOf(frame.WriteTo(server)), v040.WriteMessage(v040.ToRequestFlush(), server),
+					v040.ReadMessage(server, r), v040.ReadMessage(server, new(comet.Response)))
 			}
 			if fails {
-				r = comet.ToExceptionResponse("interrupted")
+				r = exception(errors.New("interrupted"))
 			}
-			if err != nil || comet.WriteMessage(r, node) != nil {
+			if err != nil || v040.WriteMessage(r, node) != nil {
 				return
 			}
 		}
@@ -146,9 +150,9 @@ func interruptCommit(t *testing.T, app string, after bool) (address string) {
 
 func TestCrashAroundCommitLosesAndRepeatsNothing(t *testing.T) {
 	for _, after := range []bool{false, true} {
-		for want, app := range map[string]comet.Application{"1": kvstore.NewInMemoryApplication(), "": &journal{}} {
+		for want, app := range map[string]string{"1": serveKVStore(t), "": serveApp(t, &journal{})} {
 			c := newCluster(t, tendermint.Protocol(), 1)
-			n := c.startOn(0, interruptCommit(t, serveApp(t, app), after), store.NewMemory())
+			n := c.startOn(0, interruptCommit(t, app, after), store.NewMemory())
 			n.submit("a=1")
 			require.ErrorContains(t, n.failure(), `Commit: exception "interrupted"`)
 			n = c.startOn(0, n.config.App, n.config.Store)
@@ -180,7 +184,7 @@ func TestRPCWithCometBFTsClient(t *testing.T) {
 	c, ctx := newCluster(t, tendermint.Protocol(), 1), t.Context()
 	c.editGenesis(`"initial_height":"1"`, `"initial_height":"1000"`)
 	c.editGenesis(`{`, "\ufeff{\r\n")
-	n, tx := c.start(0, kvstore.NewInMemoryApplication()), types.Tx("k="+strings.Repeat("v", blocks.TxBytesMax-2))
+	n, tx := c.startKVStore(0), types.Tx("k="+strings.Repeat("v", blocks.TxBytesMax-2))
 	n.reach(1000)
 	done, err := n.rpc.BroadcastTxCommit(ctx, tx)
 	require.NoError(t, err)
@@ -190,7 +194,7 @@ func TestRPCWithCometBFTsClient(t *testing.T) {
 	require.True(t, found.Height == done.Height && string(found.Tx) == "k="+n.value("k"))
 	results, err := n.rpc.BlockResults(ctx, &done.Height)
 	require.NoError(t, err)
-	require.Len(t, results.TxResults, 1)
+	require.Len(t, results.TxsResults, 1)
 	n.reach(done.Height + 1) // its header has the app hash
 	status, err := n.rpc.Status(ctx)
 	require.NoError(t, err)

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/cometbft/cometbft/abci/example/kvstore"
-	comet "github.com/cometbft/cometbft/abci/types"
+	v040 "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
-	"github.com/cometbft/cometbft/types"
 	"github.com/gorilla/websocket"
 	"github.com/stretchr/testify/require"
 
@@ -25,20 +25,21 @@ import (
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 func TestEveryParameterAppliesOrWarns(t *testing.T) {
 	applied := strings.Fields(`block.max_bytes block.max_gas evidence.max_age_num_blocks evidence.max_age_duration
 		evidence.max_bytes version.app feature.vote_extensions_enable_height`)
-	warnings := func(p *types.ConsensusParams) string {
+	warnings := func(p *blocks.Params) string {
 		raw, err := new(p.ToProto()).Marshal()
 		require.NoError(t, err)
 		return strings.Join(blocks.State{Params: raw, Version: 2}.ParamWarnings(), "")
 	}
-	for section := range reflect.TypeFor[types.ConsensusParams]().Fields() {
+	for section := range reflect.TypeFor[blocks.Params]().Fields() {
 		for field := range section.Type.Fields() {
 			name, _, _ := strings.Cut(section.Tag.Get("json")+"."+field.Tag.Get("json"), ",")
-			p := types.DefaultConsensusParams()
+			p := new(blocks.DefaultParams())
 			switch v := reflect.ValueOf(p).Elem().FieldByIndex(section.Index).FieldByIndex(field.Index); {
 			case slices.Contains(applied, name):
 				continue
@@ -50,7 +51,7 @@ func TestEveryParameterAppliesOrWarns(t *testing.T) {
 			require.Contains(t, warnings(p), name)
 		}
 	}
-	p := types.DefaultConsensusParams()
+	p := new(blocks.DefaultParams())
 	p.Block.MaxBytes = 22020096 // the default of 0.38
 	require.Empty(t, warnings(p))
 	p.Block.MaxBytes = 55600190 // the default of 0.40
@@ -164,9 +165,9 @@ func TestLargeResponseStopsNothing(t *testing.T) {
 }
 
 // upgraded is a later release of an application.
-type upgraded struct{ comet.Application }
+type upgraded struct{ v040.Application }
 
-func (a upgraded) Info(ctx context.Context, q *comet.InfoRequest) (*comet.InfoResponse, error) {
+func (a upgraded) Info(ctx context.Context, q *v040.RequestInfo) (*v040.ResponseInfo, error) {
 	r, err := a.Application.Info(ctx, q)
 	r.AppVersion++
 	return r, err
@@ -174,8 +175,8 @@ func (a upgraded) Info(ctx context.Context, q *comet.InfoRequest) (*comet.InfoRe
 
 func TestHeadersHaveTheFoundersAppVersion(t *testing.T) {
 	c := newCluster(t, tendermint.Protocol(), 1)
-	c.start(0, kvstore.NewInMemoryApplication()).reach(3)
-	late := c.start(1, upgraded{kvstore.NewInMemoryApplication()})
+	c.startKVStore(0).reach(3)
+	late := c.startOn(1, serveCometApp(t, upgraded{kvstore.NewInMemoryApplication()}), store.NewMemory())
 	late.reach(3)
 	for height := range int64(3) {
 		b, err := late.rpc.Block(t.Context(), new(height+1))

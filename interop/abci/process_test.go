@@ -103,7 +103,7 @@ func (m *machine) start(peers ...string) {
 
 func (m *machine) commit(tx string) int64 {
 	m.node.expect("committed")
-	client, err := rpcclient.New(m.url)
+	client, err := rpcclient.New(m.url, "/websocket")
 	require.NoError(m.t, err)
 	r, err := client.BroadcastTxCommit(m.t.Context(), []byte(tx))
 	require.NoError(m.t, err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	comet "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/cometbft/cometbft/light"
 	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/require"
@@ -141,8 +141,8 @@ func TestClientFollowsANewChainID(t *testing.T) {
 		c = newCluster(t, p, 2)
 		c.editGenesis(`"chain_id":"test"`, `"chain_id":"test-2"`)
 		c.editGenesis(`"initial_height":"1"`, fmt.Sprintf(`"initial_height":"%d"`, plan+1))
-		c.start(1, comet.NewBaseApplication())
-		n = c.start(0, comet.NewBaseApplication())
+		c.start(1, baseApp{})
+		n = c.start(0, baseApp{})
 		n.reach(plan + 3)
 		commit, err := n.rpc.Commit(t.Context(), new(int64(plan+3)))
 		require.NoError(t, err)

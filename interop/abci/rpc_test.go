@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	comet "github.com/cometbft/cometbft/abci/types"
+	v040 "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/cometbft/cometbft/types"
 	"github.com/gorilla/websocket"
 	"github.com/stretchr/testify/require"
@@ -70,7 +71,7 @@ func TestBlocksAreWellFormedAndLinked(t *testing.T) {
 	for _, first := range []int64{1, 1000} {
 		c, ctx := newCluster(t, tendermint.Protocol(), 1), t.Context()
 		c.editGenesis(`"initial_height":"1"`, fmt.Sprintf(`"initial_height":"%d"`, first))
-		n := c.start(0, comet.NewBaseApplication())
+		n := c.start(0, baseApp{})
 		n.reach(first + 3)
 		list, err := n.rpc.BlockchainInfo(ctx, 0, first+3)
 		require.NoError(t, err)
@@ -124,9 +125,10 @@ func TestAnswersSuitClientsOfBothVersions(t *testing.T) {
 	} {
 		require.Contains(t, n.getRoute(path), want)
 	}
+	require.Contains(t, n.getRoute(fmt.Sprint("v1/block_results?height=", height)), `"pub_key_bytes":"`+key+`","pub_key_type":"ed25519"`)
 	results, err := n.rpc.BlockResults(t.Context(), &height)
 	require.NoError(t, err)
-	require.Equal(t, []comet.ValidatorUpdate{update(0, 11)}, results.ValidatorUpdates)
+	require.Equal(t, []v040.ValidatorUpdate{cometUpdate(0, 11)}, results.ValidatorUpdates)
 }
 
 func TestSearchPagesAndProofs(t *testing.T) {

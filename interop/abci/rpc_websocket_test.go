@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	comet "github.com/cometbft/cometbft/abci/types"
+	v040 "github.com/cometbft/cometbft/abci/types"
 	cometjson "github.com/cometbft/cometbft/libs/json"
 	results "github.com/cometbft/cometbft/rpc/core/types"
 	jsonrpc "github.com/cometbft/cometbft/rpc/jsonrpc/types"
@@ -81,7 +81,7 @@ func TestSubscribersMissNothingOfALargeBlock(t *testing.T) {
 		b = blocks.event().(types.EventDataNewBlock)
 		require.Equal(t, want, b.Block.Height)
 	}
-	require.Equal(t, []comet.ValidatorUpdate{update(0, 11)}, b.ResultFinalizeBlock.ValidatorUpdates)
+	require.Equal(t, []v040.ValidatorUpdate{cometUpdate(0, 11)}, b.ResultFinalizeBlock.ValidatorUpdates)
 	require.NoError(t, headers.event().(types.EventDataNewBlockHeader).Header.ValidateBasic())
 	require.Equal(t, summaries.event().(types.EventDataNewBlockEvents).Height+2, summaries.event().(types.EventDataNewBlockEvents).Height)
 	require.EqualValues(t, 11, updates.event().(types.EventDataValidatorSetUpdates).ValidatorUpdates[0].VotingPower)

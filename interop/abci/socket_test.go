@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	abciserver "github.com/cometbft/cometbft/abci/server"
-	comet "github.com/cometbft/cometbft/abci/types"
+	v040 "github.com/cometbft/cometbft/abci/types"
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/cometbft/cometbft/api/cometbft/abci/v1beta1"
 	"github.com/cometbft/cometbft/api/cometbft/abci/v1beta2"
@@ -55,8 +55,8 @@ func TestABCI20Messages(t *testing.T) {
 		return r
 	}
 	n := newCluster(t, tendermint.Protocol(), 1).startOn(0, serveRaw(t, func(c net.Conn) {
-		for q := new(v038.Request); comet.ReadMessage(c, q) == nil; {
-			_ = comet.WriteMessage(new(answer(q)), c)
+		for q := new(v038.Request); v040.ReadMessage(c, q) == nil; {
+			_ = v040.WriteMessage(new(answer(q)), c)
 		}
 	}), store.NewMemory())
 	require.NoError(t, n.await(func(s Status) bool { return s.Power == 20 }))
@@ -95,7 +95,7 @@ func TestNodeWaitsForItsApplication(t *testing.T) {
 	for range 2 {
 		require.ErrorContains(t, <-reports, "waiting for the application")
 	}
-	server := abciserver.NewSocketServer(address, &journal{})
+	server := abciserver.NewSocketServer(address, v040.NewBaseApplication())
 	require.NoError(t, server.Start())
 	defer func() { n.stop(); _ = server.Stop() }()
 	n.reach(2)
@@ -110,14 +110,14 @@ func TestMalformedValidatorListIsRefused(t *testing.T) {
 	group := protowire.AppendTag(protowire.AppendTag(nil, 20, protowire.StartGroupType), 21, protowire.EndGroupType)
 	malformed := protowire.AppendBytes(nil, field(initChain, append(group, field(validators, nil)...)))
 	app := serveRaw(t, func(c net.Conn) {
-		for q := new(comet.Request); comet.ReadMessage(c, q) == nil; {
+		for q := new(pb.Request); v040.ReadMessage(c, q) == nil; {
 			switch q.Value.(type) { // the node reports a failed write
 			case *pb.Request_Echo:
-				_ = comet.WriteMessage(comet.ToEchoResponse(q.GetEcho().Message), c)
+				_ = v040.WriteMessage(v040.ToResponseEcho(q.GetEcho().Message), c)
 			case *pb.Request_Flush:
-				_ = comet.WriteMessage(comet.ToFlushResponse(), c)
+				_ = v040.WriteMessage(v040.ToResponseFlush(), c)
 			case *pb.Request_Info:
-				_ = comet.WriteMessage(comet.ToInfoResponse(new(comet.InfoResponse)), c)
+				_ = v040.WriteMessage(v040.ToResponseInfo(new(v040.ResponseInfo)), c)
 			default:
 				_, _ = c.Write(malformed)
 			}

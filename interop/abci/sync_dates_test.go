@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	comet "github.com/cometbft/cometbft/abci/types"
-	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
@@ -67,7 +65,7 @@ func TestPrunedNodeServesTheDatesOfItsOldestState(t *testing.T) {
 
 	oldest, err := n.blocks.FirstStates(0)
 	require.NoError(t, err)
-	empty := newCluster(t, c.base.Protocol, 1).start(1, &comet.BaseApplication{})
+	empty := newCluster(t, c.base.Protocol, 1).start(1, baseApp{})
 	empty.reach(0)
 	s, err := empty.syncerFromGenesis()
 	require.NoError(t, err)
@@ -109,7 +107,7 @@ func TestOffenceBeforeVersion2HasNoDate(t *testing.T) {
 
 func TestLongerEvidenceAgeRevivesNothing(t *testing.T) {
 	s := afterEmptyBlock(t, blocks.State{Height: 100, Time: 100, Version: 2})
-	s.Params, _ = new(types.DefaultConsensusParams().ToProto()).Marshal()
+	s.Params, _ = new(blocks.DefaultParams().ToProto()).Marshal()
 	require.True(t, s.Expired(blocks.Date{Height: 99, Time: 99}))
 	require.False(t, s.Expired(blocks.Date{Height: 100, Time: 100}))
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	comet "github.com/cometbft/cometbft/abci/types"
+	comet "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
@@ -152,7 +152,7 @@ func TestEmptyOrPaddedHistoryIsRefused(t *testing.T) {
 
 // restorer gives fixed answers to a snapshot, and then reports a height.
 type restorer struct {
-	comet.BaseApplication
+	baseApp
 	offer  comet.OfferSnapshotResult
 	chunk  comet.ApplySnapshotChunkResult
 	height int64

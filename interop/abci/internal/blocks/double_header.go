@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
 	cometkeys "github.com/cometbft/cometbft/crypto/ed25519"
+	typespb "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/synodkit/synod/chain/sign"
@@ -50,7 +50,7 @@ func (r *Rules) VerifyPrecommit(d DoubleHeader, raw []byte) (v typespb.Vote, _ e
 	if _, err := types.BlockIDFromProto(&v.BlockID); err != nil { // VoteSignBytes would panic
 		return v, err
 	}
-	if v.Type != types.PrecommitType || v.Height != d.Height || len(v.BlockID.Hash) == 0 {
+	if v.Type != typespb.PrecommitType || v.Height != d.Height || len(v.BlockID.Hash) == 0 {
 		return v, fmt.Errorf("a vote is no precommit for a header at height %d", d.Height)
 	}
 	if !cometkeys.PubKey(d.Key[:]).VerifySignature(types.VoteSignBytes(r.genesis.Request.ChainId, &v), v.Signature) {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"crypto/ed25519"
 
-	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
+	typespb "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/synodkit/synod/chain"
@@ -18,7 +18,7 @@ func (s State) CometBlock(chainID string, b Block) *types.Block {
 	shown := types.MakeBlock(b.Height, types.ToTxs(b.Txs), CometCommit(s.LastID(), s.Last, signatures), []types.Evidence{})
 	shown.Version.App = params.Version.App
 	shown.Populate(shown.Version, chainID, TimeOf(b.Time), s.LastID().Comet(),
-		s.Validators.Comet().Hash(), s.Next.Comet().Hash(), params.Hash(), s.AppHash, s.Results, AddressOf(b.Proposer))
+		s.Validators.Comet().Hash(), s.Next.Comet().Hash(), params.comet().Hash(), s.AppHash, s.Results, AddressOf(b.Proposer))
 	return shown
 }
 
@@ -60,7 +60,7 @@ func (id BlockID) splitSignature(marked []byte) (signature []byte, forNil bool) 
 // precommit returns CometBFT's vote for a block, without its signer. It has round 0 and the block's
 // time, so a validator's signature is the same whenever it is made.
 func (id BlockID) precommit(forNil bool) *typespb.Vote {
-	v := &typespb.Vote{Type: types.PrecommitType, Height: id.Height, Timestamp: TimeOf(id.Time)}
+	v := &typespb.Vote{Type: typespb.PrecommitType, Height: id.Height, Timestamp: TimeOf(id.Time)}
 	if !forNil {
 		shown := id.Comet()
 		v.BlockID = shown.ToProto()

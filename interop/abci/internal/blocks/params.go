@@ -30,11 +30,11 @@ func (s State) VotingUpdates(r *pb.FinalizeBlockResponse) []pb.ValidatorUpdate {
 	})
 }
 
-func checkParams(p types.ConsensusParams) error { return withKnownKeys(p).ValidateBasic() }
+func checkParams(p Params) error { return withKnownKeys(p).check() }
 
 // withKnownKeys returns parameters for validation, without the types of keys that only other releases or
 // builds of CometBFT know.
-func withKnownKeys(p types.ConsensusParams) types.ConsensusParams {
+func withKnownKeys(p Params) Params {
 	p.Validator.PubKeyTypes = slices.Clone(p.Validator.PubKeyTypes)
 	for i, kind := range p.Validator.PubKeyTypes {
 		if slices.Contains(socket.KeyTypes(), kind) {
@@ -91,10 +91,10 @@ func (s State) ParamWarnings() (all []string) {
 	if room := s.TxRoom(version); room < s.expectedBytes() {
 		warn("block.max_bytes is %d, but blocks of version %d hold %d bytes of transactions", p.Block.MaxBytes, version, room)
 	}
-	if version < 2 && p.Evidence != types.DefaultEvidenceParams() {
+	if version < 2 && p.Evidence != DefaultParams().Evidence {
 		warn("the evidence parameters have no effect on blocks of version %d", version)
 	}
-	if p.Synchrony != (types.SynchronyParams{}) && p.Synchrony != types.DefaultSynchronyParams() {
+	if p.Synchrony != (Synchrony{}) && p.Synchrony != DefaultParams().Synchrony {
 		warn("synchrony.precision and synchrony.message_delay have no effect")
 	}
 	if p.Feature.PbtsEnableHeight > 0 {
@@ -112,8 +112,8 @@ type ParamsJSON struct {
 	Evidence  types.EvidenceParams  `json:"evidence"`
 	Validator types.ValidatorParams `json:"validator"`
 	Version   types.VersionParams   `json:"version"`
-	Synchrony types.SynchronyParams `json:"synchrony"`
-	Feature   types.FeatureParams   `json:"feature"`
+	Synchrony Synchrony             `json:"synchrony"`
+	Feature   Features              `json:"feature"`
 	ABCI      abciParamsJSON        `json:"abci"`
 	Authority *authorityJSON        `json:"authority,omitempty"` // only in the genesis
 }
@@ -123,6 +123,6 @@ type abciParamsJSON struct {
 }
 
 // ShowParams returns the parameters for clients of both 0.38 and 1.0.
-func ShowParams(p types.ConsensusParams) ParamsJSON {
+func ShowParams(p Params) ParamsJSON {
 	return ParamsJSON{p.Block, p.Evidence, p.Validator, p.Version, p.Synchrony, p.Feature, abciParamsJSON{p.Feature.VoteExtensionsEnableHeight}, nil}
 }

@@ -9,7 +9,6 @@ import (
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
 	"github.com/cometbft/cometbft/crypto/ed25519"
-	"github.com/cometbft/cometbft/types"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
@@ -103,7 +102,7 @@ func (s State) AfterBlock(b Block, r *pb.FinalizeBlockResponse) (next State, err
 		return s, fmt.Errorf("%w: vote_extensions_enable_height changes from %d to %d, but only later blocks than %d may be affected",
 			socket.ErrApplication, s.ConsensusParams().Feature.VoteExtensionsEnableHeight, next.ConsensusParams().Feature.VoteExtensionsEnableHeight, b.Height)
 	}
-	next.Height, next.Time, next.Hash, next.AppHash, next.Results = b.Height, b.Time, b.Hash, r.AppHash, types.NewResults(r.TxResults).Hash()
+	next.Height, next.Time, next.Hash, next.AppHash, next.Results = b.Height, b.Time, b.Hash, r.AppHash, ResultsHash(r.TxResults)
 	next.Last, next.Validators = s.Validators, s.Next
 	if !slices.Equal(s.Validators, s.Next) {
 		next.Epoch, next.EpochFirst, next.PreviousEpoch = s.Epoch+1, s.Decision+1, Digest(s.CurrentEpoch())
@@ -135,10 +134,10 @@ func (r *Rules) Reportable(s State) State {
 }
 
 // ConsensusParams decodes s.Params.
-func (s State) ConsensusParams() types.ConsensusParams {
+func (s State) ConsensusParams() Params {
 	var p typespb.ConsensusParams
 	_ = p.Unmarshal(s.Params) // written by updatedParams
-	return types.ConsensusParams{}.Update(&p)
+	return Params{}.Update(&p)
 }
 
 func (s State) updatedParams(update *typespb.ConsensusParams) ([]byte, error) {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
 	cometkeys "github.com/cometbft/cometbft/crypto/ed25519"
+	typespb "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/synodkit/synod/chain"

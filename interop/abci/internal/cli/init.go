@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 )
 
 const (
@@ -84,7 +85,7 @@ func (o initOptions) run(c *cobra.Command, protocols catalog.Catalog) (err error
 }
 
 func (o initOptions) initPlain() error {
-	genesis, keys := types.GenesisDoc{ChainID: o.chainID}, make([]storedKey, o.nodes())
+	genesis, keys := blocks.GenesisDoc{ChainID: o.chainID}, make([]storedKey, o.nodes())
 	var peers []string
 	for i := range keys {
 		key := ed25519.GenPrivKey()

@@ -15,13 +15,13 @@ import (
 	storepb "github.com/cometbft/cometbft/api/cometbft/store/v1"
 	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
 	"github.com/cometbft/cometbft/crypto/ed25519"
-	"github.com/cometbft/cometbft/types"
 	"github.com/spf13/cobra"
 	"github.com/syndtr/goleveldb/leveldb"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/damage"
 	"github.com/synodkit/synod/interop/abci"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store"
@@ -111,7 +111,7 @@ func cometState(at abci.Status) *statepb.State {
 	set := &typespb.ValidatorSet{Validators: []*typespb.Validator{v}, Proposer: v}
 	return &statepb.State{
 		LastBlockHeight: at.Height, AppHash: at.AppHash,
-		LastValidators: set, Validators: set, NextValidators: set, ConsensusParams: types.DefaultConsensusParams().ToProto(),
+		LastValidators: set, Validators: set, NextValidators: set, ConsensusParams: blocks.DefaultParams().ToProto(),
 	}
 }
 

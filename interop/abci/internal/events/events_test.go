@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	cometdb "github.com/cometbft/cometbft-db"
+	v040 "github.com/cometbft/cometbft/abci/types"
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/cometbft/cometbft/libs/log"
 	"github.com/cometbft/cometbft/libs/pubsub/query"
-	"github.com/cometbft/cometbft/state/txindex"
 	"github.com/cometbft/cometbft/state/txindex/kv"
 	"github.com/stretchr/testify/require"
 
@@ -136,7 +136,11 @@ func TestSearchesAndPagesAgreeWithCometBFT(t *testing.T) {
 		txs := make([]string, pick(5))
 		for i := range txs {
 			txs[i] = event() + ";" + event()
-			require.NoError(t, comet.Index(&pb.TxResult{Height: height, Index: uint32(i), Tx: fmt.Append(nil, height, i), Result: *result(txs[i])}))
+			indexed := &v040.TxResult{Height: height, Index: uint32(i), Tx: fmt.Append(nil, height, i)}
+			raw, err := result(txs[i]).Marshal()
+			require.NoError(t, err)
+			require.NoError(t, indexed.Result.Unmarshal(raw))
+			require.NoError(t, comet.Index(indexed))
 		}
 		c.add(t, txs...)
 	}
@@ -152,8 +156,7 @@ func TestSearchesAndPagesAgreeWithCometBFT(t *testing.T) {
 		all := c.find(t, text)
 		number := pick(max(len(all)-1, 0)/r.Size + 1)
 		r.Skip = number * r.Size
-		want, _, err := comet.Search(t.Context(), query.MustCompile(text),
-			txindex.Pagination{OrderDesc: r.Descending, IsPaginated: true, Page: 1, PerPage: 1000})
+		want, err := comet.Search(t.Context(), query.MustCompile(text))
 		require.NoError(t, err)
 		var wanted []Item
 		for _, tx := range want {

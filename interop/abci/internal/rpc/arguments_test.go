@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	jsonrpc "github.com/cometbft/cometbft/rpc/jsonrpc/types"
@@ -83,4 +84,20 @@ func TestListOfRoutesEscapesTheHost(t *testing.T) {
 	newTestChain(t).Handler(nil).ServeHTTP(answer, request)
 	require.NotContains(t, answer.Body.String(), "<b>")
 	require.Contains(t, answer.Body.String(), `href="//&#34;&gt;&lt;b&gt;/health`)
+}
+
+func TestRoutesAreAlsoServedBelowV1(t *testing.T) {
+	handler := newTestChain(t).Handler(nil)
+	call := func(method, path, body string) string {
+		answer := httptest.NewRecorder()
+		handler.ServeHTTP(answer, httptest.NewRequest(method, path, strings.NewReader(body)))
+		return answer.Body.String()
+	}
+	require.Contains(t, call("GET", "/v1/health", ""), `"result":{}`)
+	for _, path := range []string{"/v1", "/v1/"} {
+		require.Contains(t, call("POST", path, `{"id":1,"method":"health"}`), `"result":{}`, path)
+	}
+	for _, path := range []string{"/v1health", "/v1/v1/health"} {
+		require.Contains(t, call("GET", path, ""), "not found", path)
+	}
 }

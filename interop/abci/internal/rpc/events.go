@@ -68,7 +68,7 @@ func (r *Server) notifications(height int64) ([]notification, error) {
 	if err != nil {
 		return nil, err
 	}
-	summary := types.EventDataNewBlockEvents{Height: height, Events: response.Events, NumTxs: int64(len(b.Block.Txs))}
+	summary := blockEventsJSON{Height: height, Events: response.Events, NumTxs: int64(len(b.Block.Txs))}
 	all := []notification{
 		newNotification(types.EventNewBlock, newBlockJSON{b.Block, b.BlockID, finalizeJSON(showResults(height, response))}, response.Events),
 		newNotification(types.EventNewBlockHeader, types.EventDataNewBlockHeader{Header: b.Block.Header}, nil),
@@ -76,7 +76,7 @@ func (r *Server) notifications(height int64) ([]notification, error) {
 	}
 	for i, tx := range b.Block.Txs {
 		result := pb.TxResult{Height: height, Index: uint32(i), Tx: tx, Result: *response.TxResults[i]}
-		all = append(all, newNotification(types.EventTx, types.EventDataTx{TxResult: result}, result.Result.Events,
+		all = append(all, newNotification(types.EventTx, txEventJSON{TxResult: result}, result.Result.Events,
 			types.TxHashKey, fmt.Sprintf("%X", tx.Hash()), types.TxHeightKey, strconv.FormatInt(height, 10)))
 	}
 	if updates := blocks.ShowValidators(response.ValidatorUpdates); len(updates) > 0 {

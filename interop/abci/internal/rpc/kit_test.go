@@ -48,7 +48,7 @@ func newTestChain(t *testing.T) *testChain {
 	running.Go(func() { assert.NoError(t, c.RunWebsockets(t.Context())) })
 	t.Cleanup(running.Wait)
 	t.Cleanup(site.Close)
-	c.client, err = rpcclient.New(site.URL)
+	c.client, err = rpcclient.New(site.URL, "/websocket")
 	require.NoError(t, err)
 	return c
 }

@@ -2,8 +2,8 @@ package rpc
 
 import (
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
-	cryptopb "github.com/cometbft/cometbft/api/cometbft/crypto/v1"
 	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
+	cryptopb "github.com/cometbft/cometbft/proto/tendermint/crypto"
 	jsonrpc "github.com/cometbft/cometbft/rpc/jsonrpc/types"
 )
 

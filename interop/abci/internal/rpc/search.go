@@ -99,14 +99,14 @@ func (r *Server) search(ctx context.Context, q events.Request, show func([]event
 	return total, err
 }
 
-func (r *Server) txSearch(c *jsonrpc.Context, query string, prove bool, number, size *int, order string) (*results.ResultTxSearch, error) {
-	p, found := pageOf(number, size), &results.ResultTxSearch{Txs: []*results.ResultTx{}}
+func (r *Server) txSearch(c *jsonrpc.Context, query string, prove bool, number, size *int, order string) (*txSearchJSON, error) {
+	p, found := pageOf(number, size), &txSearchJSON{Txs: []*txJSON{}}
 	q, err := searchRequest(events.Txs, query, p, order)
 	if err != nil {
 		return nil, err
 	}
 	if hash := q.TxHash(); hash != nil { // clients poll this, and it needs no event index
-		var tx *results.ResultTx
+		var tx *txJSON
 		err := r.answers.reads.With(c.Context(), 1, func(ctx context.Context) (err error) {
 			tx, err = r.txByHash(ctx, blockstore.TxHash(hash), prove)
 			return err
@@ -160,7 +160,7 @@ func (r *Server) blockSearch(c *jsonrpc.Context, query string, number, size *int
 	return found, p.check(found.TotalCount)
 }
 
-func (r *Server) tx(c *jsonrpc.Context, hash []byte, prove bool) (*results.ResultTx, error) {
+func (r *Server) tx(c *jsonrpc.Context, hash []byte, prove bool) (*txJSON, error) {
 	if len(hash) != len(blockstore.TxHash{}) {
 		return nil, fmt.Errorf("hash has %d bytes, want %d", len(hash), len(blockstore.TxHash{}))
 	}
@@ -171,7 +171,7 @@ func (r *Server) tx(c *jsonrpc.Context, hash []byte, prove bool) (*results.Resul
 	return tx, err
 }
 
-func (r *Server) txByHash(ctx context.Context, hash blockstore.TxHash, prove bool) (*results.ResultTx, error) {
+func (r *Server) txByHash(ctx context.Context, hash blockstore.TxHash, prove bool) (*txJSON, error) {
 	at, _, err := r.resultOf(hash, r.View.Load(ctx).Height)
 	if err != nil {
 		return nil, err
@@ -196,13 +196,13 @@ func (r *Server) resultOf(hash blockstore.TxHash, committed int64) (at blockstor
 }
 
 // showTxs loads transactions that are sorted by height. It decodes and hashes each block once.
-func (r *Server) showTxs(items []events.Item, prove bool) (shown []*results.ResultTx, err error) {
+func (r *Server) showTxs(items []events.Item, prove bool) (shown []*txJSON, err error) {
 	var (
 		b      blocks.Block
 		proofs []types.TxProof
 		bytes  int
 	)
-	shown = make([]*results.ResultTx, len(items))
+	shown = make([]*txJSON, len(items))
 	for i, at := range items {
 		if at.Height != b.Height {
 			if b, _, _, err = r.Blocks.BlockAt(at.Height); err != nil {
@@ -212,7 +212,7 @@ func (r *Server) showTxs(items []events.Item, prove bool) (shown []*results.Resu
 				proofs = txProofs(b.Txs)
 			}
 		}
-		tx := &results.ResultTx{Height: at.Height, Index: uint32(at.Position), Tx: b.Txs[at.Position]}
+		tx := &txJSON{Height: at.Height, Index: uint32(at.Position), Tx: b.Txs[at.Position]}
 		tx.Hash = tx.Tx.Hash()
 		if prove {
 			tx.Proof = proofs[at.Position]

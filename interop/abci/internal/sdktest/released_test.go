@@ -121,7 +121,7 @@ func awaitSignedHeaders(t *testing.T, all []*machine) {
 
 // checkCommit returns an error unless the last commit is for the hash of CometBFT's header.
 func (m *machine) checkCommit() error {
-	client, err := http.New("http://" + m.address(1))
+	client, err := http.New("http://"+m.address(1), "/websocket")
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
-	"github.com/cometbft/cometbft/version"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
@@ -112,10 +111,11 @@ func callAll[R any, P response[R]](c *conn, m method, requests ...request) (_ []
 	return responses, nil
 }
 
-// Info returns the application's last block.
+// Info returns the application's last block. The request names the release of CometBFT whose messages the
+// client sends, and not the one that is linked.
 func (c *Client) Info() (*pb.InfoResponse, error) {
 	return call[pb.InfoResponse](c.info, method{"Info", 3, 4}, &pb.InfoRequest{
-		Version: version.CMTSemVer, BlockVersion: version.BlockProtocol, P2PVersion: version.P2PProtocol, AbciVersion: version.ABCIVersion,
+		Version: "1.0.1", BlockVersion: 11, P2PVersion: 9, AbciVersion: "2.1.0",
 	})
 }
 
