@@ -6,7 +6,7 @@ version: 2
 updates:
   # The library, its adapters and its examples move together, in one pull request.
   - package-ecosystem: gomod
-    directories: ["/", "/examples/simplex", "/interop/*"]
+    directories: ["/", "/examples/simplex", "/interop/*", "/interop/abci/latestsdk"]
     schedule:
       interval: monthly
     groups:
