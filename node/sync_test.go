@@ -129,13 +129,13 @@ func TestJoinThatTimesOutWhileAPeerMeasuresAllowsAReplay(t *testing.T) {
 func TestJoinNamesAPeerOfAnOlderVersion(t *testing.T) {
 	runRig(t, func(r *rig) {
 		cfg, older := r.config(dialling("peer")), handshakeConfig(r.genesis, votingEngine().Name)
-		older.Versions = []uint16{4, 5, 6}
+		older.Versions = []uint16{5, 6, 7}
 		r.peer(cfg, "peer", script{handshake.Protocol().ID(): func(ctx context.Context, c p2p.Conn) error {
 			_, err := handshake.Answer(ctx, c, older)
 			return err
 		}})
 		_, err := joinErased(r.ctx, cfg)
-		r.ErrorContains(err, `has versions "[4 5 6]", we have "[7 8]"`)
+		r.ErrorContains(err, `has versions "[5 6 7]", we have "[8 9]"`)
 	})
 }
 

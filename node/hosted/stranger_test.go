@@ -29,7 +29,7 @@ func (x stranger) open(protocol string) p2p.Conn {
 }
 
 func (x stranger) greet() {
-	cfg := handshake.Config{Network: x.Genesis.Network, Genesis: x.Genesis.Hash(), Versions: []uint16{7}}
+	cfg := handshake.Config{Network: x.Genesis.Network, Genesis: x.Genesis.Hash(), Versions: []uint16{8}}
 	_, err := handshake.Propose(x.Ctx, x.open(handshake.Protocol().ID()), cfg)
 	x.NoError(err)
 }
