@@ -2,6 +2,8 @@ package process
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,4 +36,30 @@ func TestAStoreThatHidesItsDiskIsRefused(t *testing.T) {
 	require.NoError(t, CheckStore(memory))
 	require.NoError(t, CheckStore(withDir{located}))
 	require.ErrorContains(t, CheckStore(withFailed{located}), "returns no Failed")
+}
+
+// withOwnDir is a wrapper that names a directory by itself.
+type withOwnDir struct {
+	store.Store
+	dir string
+}
+
+func (w withOwnDir) Dir() string { return w.dir }
+
+func TestAWrapperWhoseGenerationFileWouldMoveIsRefused(t *testing.T) {
+	parent := t.TempDir()
+	t.Chdir(parent)
+	require.NoError(t, os.Mkdir("db", 0o700))
+	if err := os.Symlink("db", "link"); err != nil {
+		t.Skip(err)
+	}
+	require.NoError(t, os.Symlink(".", "here"))
+	located := storeIn{store.NewMemory(), filepath.Join(parent, "db")}
+	for _, dir := range []string{located.dir, "db", "./db/", "here/db"} {
+		require.NoError(t, CheckStore(withOwnDir{located, dir}), dir)
+	}
+	for _, dir := range []string{"link", parent, "elsewhere/db", ""} {
+		require.ErrorContains(t, CheckStore(withOwnDir{located, dir}), "has the method Dir", dir)
+	}
+	require.NoError(t, CheckStore(withOwnDir{store.NewMemory(), ""}), "neither method names a directory")
 }
