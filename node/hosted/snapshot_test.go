@@ -128,18 +128,23 @@ func TestPrunedNodesWithoutRootsCatchUpBySignedSnapshots(t *testing.T) {
 				c.Include(0, []byte("a"))
 				c.has(3, "a")
 				left := c.Height(3)
-				c.Crash(3)
+				first, second := []int{3}, []int{2}
+				if name == "snowman" { // it needs all of four validators, so only full nodes can fall behind
+					first, second = nil, nil
+				}
+				c.Crash(first...)
 				c.Include(0, []byte("b"))
 				c.prunePast(left+4, 0, 1, 2, 4)
 
-				c.Start(3)
+				c.Start(first...)
 				c.has(3, "a", "b")
 				c.At[5].Dial = []int{4} // a full node behind a full node
 				c.Start(5)
 				c.has(5, "a", "b")
 				c.NoError(c.At[3].Warned(node.Pruned))
 
-				c.Crash(2, 3, 5) // from now on the quorum needs the validator that has returned
+				c.Crash(3, 5)
+				c.Crash(second...) // from now on the quorum needs the validator that has returned
 				c.Start(3, 5)
 				c.has(5, "a", "b")
 				c.Include(5, []byte("c"))
