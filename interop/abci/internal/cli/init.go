@@ -49,6 +49,13 @@ func (o initOptions) nodes() int            { return o.validators + o.fullNodes 
 func (o initOptions) nodeHome(i int) string { return filepath.Join(o.home, fmt.Sprint("node", i)) }
 func (o initOptions) nodePort(i int) int    { return o.port + portsPerNode*i }
 
+// snowmanValidators is the fewest validators with which Snowman survives a failure.
+const snowmanValidators = 5
+
+func (o initOptions) tooFewForSnowman() bool {
+	return o.consensus == "snowman" && o.validators < snowmanValidators
+}
+
 func (o initOptions) run(c *cobra.Command, protocols catalog.Catalog) (err error) {
 	if _, err := lookUp(protocols, o.consensus); err != nil {
 		return err
@@ -61,6 +68,9 @@ func (o initOptions) run(c *cobra.Command, protocols catalog.Catalog) (err error
 	}
 	if entries, err := os.ReadDir(o.home); len(entries) > 0 || o.home == "" || err != nil && !os.IsNotExist(err) {
 		return fmt.Errorf("--home %q: want a new or empty directory", o.home)
+	}
+	if o.tooFewForSnowman() {
+		fmt.Fprintf(c.ErrOrStderr(), "under snowman, one stopped validator halts a network of %d: use %d validators or more\n", o.validators, snowmanValidators)
 	}
 	if o.binary == "" {
 		err = o.initPlain()

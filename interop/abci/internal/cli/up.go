@@ -69,6 +69,9 @@ func (o initOptions) storedNodes() (count int) {
 
 func (o initOptions) createOrResume(c *cobra.Command, protocols catalog.Catalog) error {
 	if o.storedNodes() == 0 {
+		if o.tooFewForSnowman() && !c.Flags().Changed("validators") {
+			o.validators = snowmanValidators
+		}
 		return o.run(c, protocols)
 	}
 	s, err := loadSettings(o.nodeHome(0))
