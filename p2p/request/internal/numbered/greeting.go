@@ -27,6 +27,8 @@ func greetingOf(number uint64) greeting {
 
 // serverKind returns the client's Kind with the server's limits.
 func (g greeting) serverKind(k Kind) Kind {
-	k.AnswerBytes, k.Within = g.answerBytes, g.within
+	if g != (greeting{}) { // the node's own server sends none, and has the same Kind
+		k.AnswerBytes, k.Within = g.answerBytes, g.within
+	}
 	return k
 }
