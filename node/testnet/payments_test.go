@@ -68,7 +68,8 @@ func simulatePayers(t *testing.T, script func(*payers)) {
 			w.ctx, w.net = ctx, simnet.New(simnet.Config{Latency: 10 * time.Millisecond})
 			w.home, err = home.New(w.app.Params(home.Params{Nodes: 1, FullNodes: 2, Slot: time.Second, Start: env.Now(ctx), Seed: new(uint64(1))}, nil))
 			require.NoError(t, err)
-			w.start(ctx, s, "validator", app.Config{Key: w.home.Nodes[0].Leader, HostKey: w.home.Nodes[0].Host, Store: store.NewMemory()})
+			keys := w.home.Nodes[0]
+			w.start(ctx, s, "validator", app.Config{Key: keys.Leader, HostKey: keys.Host, Store: store.NewMemory(), Tuning: home.Tuning{Retain: 150}})
 			w.sleep(5 * time.Second)
 			script(w)
 			return nil
@@ -209,6 +210,24 @@ func TestANameWhoseNonceIsTakenIsNeverSignedAgain(t *testing.T) {
 			require.ErrorIs(t, pay(w.ctx, on, "a"), spec.ErrNonceTaken)
 			w.paid(on, "b")
 			w.requireSums(on, 0, "a")
+		})
+	})
+}
+
+func TestAPaymentWhoseBlockAStateSyncHasSkippedIsInDoubt(t *testing.T) {
+	simulatePayers(t, func(w *payers) {
+		n := fullNode{store: store.NewMemory(), tuning: home.Tuning{Retain: 150}}
+		w.run(n, func(on attached) {
+			require.NoError(t, pay(w.ctx, on, "a"))
+			w.sleep(200 * time.Millisecond) // the validator has it, but no block
+		})
+		w.sleep(400 * time.Second)
+		w.run(n, func(on attached) {
+			require.NoError(t, stm.Await(w.ctx, func(tx *stm.Tx) bool { return on.Node.Health().Ready(tx) == nil }))
+			require.ErrorIs(t, pay(w.ctx, on, "a"), spec.ErrPaymentInDoubt)
+			w.paid(on, "b")
+			w.requireSums(on, 1, "a")
+			require.ErrorIs(t, pay(w.ctx, on, "a"), spec.ErrPaymentInDoubt)
 		})
 	})
 }

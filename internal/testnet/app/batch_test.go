@@ -21,7 +21,10 @@ import (
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 // backloggedPool accepts everything, and reports a fixed backlog.
-type backloggedPool struct{ bytes, submitted int }
+type backloggedPool struct {
+	pool
+	bytes, submitted int
+}
 
 func (p *backloggedPool) Stats(*stm.Tx) mempool.Stats { return mempool.Stats{SizeBytes: p.bytes} }
 

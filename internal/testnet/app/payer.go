@@ -229,7 +229,8 @@ func (p *payer) repeat(ctx context.Context, record paymentRecord) error {
 	if err != nil {
 		return err
 	}
-	if record.Outcome = result; result != unsettled {
+	if result != unsettled {
+		record.Outcome = result
 		return record.failure()
 	}
 	return fmt.Errorf("%w: transaction %v with nonce %d is refused: %w", spec.ErrPaymentInDoubt, record.ID, record.Nonce, refusal)

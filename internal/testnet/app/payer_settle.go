@@ -73,12 +73,13 @@ func (p *payer) outcomeOf(ctx context.Context, open *openPayment) (outcome, erro
 	if err != nil || account.Next <= open.Nonce {
 		return unsettled, err
 	}
-	return n.searchPayment(ctx, id, open.From, final)
+	return p.search(ctx, id, open.From, final)
 }
 
-// searchPayment returns the outcome of a payment whose nonce some final block has used. It reads the blocks,
+// search returns the outcome of a payment whose nonce some final block has used. It reads the blocks,
 // since the pool may be a moment behind them, and a node need not have an index.
-func (n *Node) searchPayment(ctx context.Context, id chain.Hash, from, final chain.BlockNo) (outcome, error) {
+func (p *payer) search(ctx context.Context, id chain.Hash, from, final chain.BlockNo) (outcome, error) {
+	n := p.node
 	for height := final; height >= from; height-- {
 		var block chain.Block
 		header, err := n.Chain.At(ctx, height)

@@ -12,6 +12,7 @@ import (
 	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/testnet/api"
@@ -85,8 +86,9 @@ func TestFaultsAndBansCutAGuestsStreams(t *testing.T) {
 				require.NoError(t, err)
 
 				require.NoError(t, cut(ctx, first, second.PeerID()))
+				require.NoError(t, stream.SetReadDeadline(env.Now(ctx).Add(time.Minute))) // ends a test that hangs
 				_, err = stream.Read(make([]byte, 1))
-				require.Error(t, err)
+				require.ErrorIs(t, err, network.ErrReset)
 				_, err = greet(ctx, a.host, b.host)
 				require.Error(t, err)
 				_, err = greet(ctx, b.host, a.host)
