@@ -36,7 +36,7 @@ const (
 //   - Asking again does not restart the clock: renew keeps began, and grants a new lease only for a
 //     snapshot that the chain would keep anyway (the same test).
 //   - Public peers take no lease from trusted ones, and keep few snapshots and blocks: readersMax in
-//     renew, and publicLagMax in blocks (TestPublicPeersHoldFewSnapshotsAndBlocks).
+//     renew, and publicLagMax in mayKeep (TestPublicPeersHoldFewSnapshotsAndBlocks).
 type snapshotLeases struct{ all stm.Var[[]snapshotLease] }
 
 // snapshotLease is one peer's. Its times are those of the monotonic clock.
@@ -107,11 +107,16 @@ func (l *snapshotLeases) expire(ctx context.Context) error {
 // asks already while it opens.
 func (l *snapshotLeases) blocks(tx *stm.Tx, tip func(*stm.Tx) chain.Tip, retain int) (leased []chain.BlockNo) {
 	for _, lease := range l.all.Get(tx) {
-		if lease.class == trust.Trusted || lease.block+chain.BlockNo(retain)+publicLagMax >= tip(tx).BlockNo {
+		if mayKeep(lease.class, lease.block, tip(tx).BlockNo, retain) {
 			leased = append(leased, lease.block)
 		}
 	}
 	return leased
+}
+
+// mayKeep reports whether a peer of a class may keep the snapshot of a block, and the blocks from there to the tip.
+func mayKeep(class trust.Class, block, tip chain.BlockNo, retain int) bool {
+	return class == trust.Trusted || block+chain.BlockNo(retain)+publicLagMax >= tip
 }
 
 // leasedSnapshots is chainsel.Config.KeepSnapshots.

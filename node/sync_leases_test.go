@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/statesync"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -77,5 +78,52 @@ func TestPublicPeersHoldFewSnapshotsAndBlocks(t *testing.T) {
 		l.renew(r.ctx, &snapshotSession{conn: validator}, 5, 0, true)
 		r.Equal([]chain.BlockNo{10, 11, 12, 13, 5}, r.leased(l, 20))
 		r.Equal([]chain.BlockNo{12, 13, 5}, r.leased(l, 12+10+publicLagMax))
+	})
+}
+
+// statesByTip is a ledger.States that releases nothing.
+type statesByTip map[chain.Tip]any
+
+func (m statesByTip) Save(_ context.Context, at chain.Tip, s any) error {
+	m[at] = s
+	return nil
+}
+
+func (m statesByTip) Load(_ context.Context, at chain.Tip) (any, error) { return m[at], nil }
+
+func (statesByTip) Release(context.Context, chain.BlockNo) error { return nil }
+
+// lastingStream is a stream whose peer never leaves.
+type lastingStream struct{ p2p.Stream }
+
+func (lastingStream) Gone(*stm.Tx) error { return nil }
+
+func TestOnlyATrustedPeerKeepsReadingAnExportFarBehindTheTip(t *testing.T) {
+	const retain = 100
+	runRig(t, func(r *rig) {
+		n := r.open(func(c *settings) { c.States, c.Retain = statesByTip{}, retain })
+		r.grow(n, blockAfter(r.genesis.Tip(), unluckySlot+1, "word"))
+		grow := func(blocks int) {
+			r.grow(n, branchAfter(rigQuery(r, n.view.Tip), blocks, "")...)
+			r.sleep(lagCheckEvery)
+		}
+		open := func(conn p2p.Conn) chain.Snapshot {
+			conn.Stream = lastingStream{}
+			offer, err := (&snapshotSession{snapshotServer: n.snapshots, conn: conn, scope: r.scope}).openOffer(r.ctx, 0)
+			r.NoError(err)
+			return offer
+		}
+		grow(retain)
+		public := open(p2p.Conn{Peer: "public"})
+		trusted := open(p2p.Conn{Peer: "validator", Essential: func(context.Context) bool { return true }})
+		grow(publicLagMax)
+		r.readByte(public.State)
+
+		grow(retain + 1)
+		_, err := public.State.Read(make([]byte, 1))
+		r.ErrorIs(err, statesync.ErrSlow)
+		r.readByte(trusted.State)
+		r.NoError(closeState(public))
+		r.NoError(closeState(trusted))
 	})
 }
