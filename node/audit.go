@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/internal/execution"
@@ -69,6 +70,7 @@ func (pr *proposer) screenPending(ctx context.Context, entries []mempool.Entry[a
 		return err
 	}
 	if _, err := b.Try(); err != nil {
+		pr.noteSound(ctx, b, pending[0])
 		return pr.settle(ctx, execution.Draft{Err: b.Local}) // a refusal would say nothing about a transaction
 	}
 	switch rejected := b.Refused(pending); {
@@ -77,5 +79,31 @@ func (pr *proposer) screenPending(ctx context.Context, entries []mempool.Entry[a
 	case len(rejected) > 0:
 		return pr.settle(ctx, execution.Draft{Err: rejected[0].Err, Rejected: rejected})
 	}
+	if pr.cfg.Engine.Idle > 0 { // only then does the diagnoser ask
+		omitted := map[chain.Hash]bool{}
+		for _, e := range b.OmittedAlone(pending) {
+			omitted[e.ID] = true
+		}
+		if i := slices.IndexFunc(pending, func(e mempool.Entry[any]) bool { return !omitted[e.ID] }); i >= 0 {
+			pr.noteSound(ctx, b, pending[i])
+		}
+	}
 	return pr.evictOmitted(ctx, b, pending)
+}
+
+// soundTx is a transaction in which an audit has found no fault, and the tip on which it was tried.
+type soundTx struct {
+	id  chain.Hash
+	tip chain.Tip
+}
+
+func (pr *proposer) noteSound(ctx context.Context, b *execution.Builder, e mempool.Entry[any]) {
+	pr.sound.Store(ctx, soundTx{e.ID, b.On.Tip})
+}
+
+// owesBlock reports whether a transaction is pending that has passed an audit at the tip. Being pending proves
+// less: the block makers may have rejected it long before this node's audit does.
+func (pr *proposer) owesBlock(tx *stm.Tx) bool {
+	sound := pr.sound.Get(tx)
+	return sound.tip == pr.view.Tip(tx) && pr.pool.Status(tx, sound.id).Stage == mempool.Pending
 }

@@ -32,6 +32,18 @@ func TestAuditRejectsWhatNoBlockCanHold(t *testing.T) {
 	})
 }
 
+func TestOnlyATransactionThatPassesAnAuditIsOwedABlock(t *testing.T) {
+	runRig(t, func(r *rig) {
+		n := r.open(func(c *settings) { c.Engine.Idle = time.Hour })
+		for _, word := range []string{"poison", "later", "good"} {
+			r.NoError(n.pool.Offer(r.ctx, []byte(word)))
+			r.False(rigQuery(r, n.proposer.owesBlock), word)
+			r.audit(n)
+			r.Equal(word == "good", rigQuery(r, n.proposer.owesBlock), word)
+		}
+	})
+}
+
 func TestOmittedTransactionsKeepAQuarterOfThePool(t *testing.T) {
 	runRig(t, func(r *rig) {
 		for _, limits := range []mempool.Limits{{CountMax: 8}, {BytesMax: 48, TxBytesMax: 6}} {

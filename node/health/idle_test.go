@@ -73,7 +73,7 @@ func TestALongWaitHidesNoStallWhileATransactionIsPending(t *testing.T) {
 
 			n.Crash(2, 3)
 			n.Submit(0, transfer(2))
-			n.Within(15*time.Second, "a stall", n.Node(0).Stalled, 0)
+			n.Within(25*time.Second, "a stall", n.Node(0).Stalled, 0) // the audit may need 20 slots
 			require.False(n, n.await(health.NoQuorum, 0).Warning)
 			n.Start(2, 3)
 			n.await("", 0)
