@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -33,8 +35,10 @@ import (
 type payers struct {
 	*testing.T
 	ctx     context.Context
+	scope   *registry.Scope
 	app     *app.App
 	home    home.Home
+	from    home.Predecessor // of a relaunched chain
 	net     *simnet.Net
 	runs    int
 	started stm.Var[*attached]
@@ -52,8 +56,10 @@ type fullNode struct {
 
 func simulatePayers(t *testing.T, script func(*payers)) {
 	w := &payers{T: t}
+	ledger := freeTally()
+	ledger.Charge = w.charge
 	var err error
-	w.app, err = app.New(freeTally().Spec().Attach("payer", func(ctx context.Context, _ *registry.Scope, on attached) ([]mesh.Session, error) {
+	w.app, err = app.New(ledger.Spec().Attach("payer", func(ctx context.Context, _ *registry.Scope, on attached) ([]mesh.Session, error) {
 		if on.Key.IsZero() {
 			w.started.Store(ctx, &on)
 		}
@@ -65,11 +71,8 @@ func simulatePayers(t *testing.T, script func(*payers)) {
 		defer cancel()
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			defer s.Stop()
-			w.ctx, w.net = ctx, simnet.New(simnet.Config{Latency: 10 * time.Millisecond})
-			w.home, err = home.New(w.app.Params(home.Params{Nodes: 1, FullNodes: 2, Slot: time.Second, Start: env.Now(ctx), Seed: new(uint64(1))}, nil))
-			require.NoError(t, err)
-			keys := w.home.Nodes[0]
-			w.start(ctx, s, "validator", app.Config{Key: keys.Leader, HostKey: keys.Host, Store: store.NewMemory(), Tuning: home.Tuning{Retain: 150}})
+			w.ctx, w.scope = ctx, s
+			w.launch(env.Now(ctx))
 			w.sleep(5 * time.Second)
 			script(w)
 			return nil
@@ -77,8 +80,26 @@ func simulatePayers(t *testing.T, script func(*payers)) {
 	}).Err)
 }
 
+// launch starts a chain on a network of its own. The nodes of each have the same keys.
+func (w *payers) launch(start time.Time) {
+	var err error
+	w.net = simnet.New(simnet.Config{Latency: 10 * time.Millisecond})
+	w.home, err = home.New(w.app.Params(home.Params{Nodes: 1, FullNodes: 2, Slot: time.Second, Start: start, Seed: new(uint64(1)), From: w.from}, nil))
+	require.NoError(w, err)
+	keys := w.home.Nodes[0]
+	w.start(w.ctx, w.scope, "validator", app.Config{Key: keys.Leader, HostKey: keys.Host, Store: store.NewMemory(), Tuning: home.Tuning{Retain: 150}})
+}
+
+// charge refuses the first full node's account while the tally "frozen" is odd, as for lack of funds.
+func (w *payers) charge(c *kvledger.Context) error {
+	if frozen, _ := tallies.Get(c, "frozen"); frozen.Sum%2 == 1 && c.Sender == home.AttachmentKey(w.home.Nodes[1].Host, "payer").Public() {
+		return kvledger.Refusal("the account is frozen")
+	}
+	return nil
+}
+
 func (w *payers) start(ctx context.Context, s *registry.Scope, address string, cfg app.Config, dial ...string) {
-	cfg.Name, cfg.Genesis, cfg.Consensus = address, w.home.Genesis, "tendermint"
+	cfg.Name, cfg.Genesis, cfg.Consensus, cfg.StateFile = address, w.home.Genesis, "tendermint", w.from.File
 	bind := func(app.Transport) (node.Network, error) {
 		return w.net.Join(ctx, p2p.PeerID(address), simnet.NodeConfig{})
 	}
@@ -211,6 +232,86 @@ func TestANameWhoseNonceIsTakenIsNeverSignedAgain(t *testing.T) {
 			w.paid(on, "b")
 			w.requireSums(on, 0, "a")
 		})
+	})
+}
+
+// toggleFrozen lets the second full node add 1 to the tally that charge reads.
+func (w *payers) toggleFrozen(st store.Store, name string) {
+	w.run(fullNode{store: st, other: true}, func(on attached) {
+		_, err := on.Send(w.ctx, name, "add", spec.Args{"name": "frozen", "by": "1"})
+		require.NoError(w, err)
+		w.sleep(10 * time.Second)
+	})
+}
+
+func TestAPaymentIsNotInDoubtWhileThePoolRetriesIt(t *testing.T) {
+	simulatePayers(t, func(w *payers) {
+		n := fullNode{store: store.NewMemory(), tuning: home.Tuning{Depth: 40}}
+		w.run(n, func(on attached) { w.paid(on, "first") })
+		w.run(fullNode{store: n.store, tuning: n.tuning, alone: true}, func(on attached) { require.NoError(t, pay(w.ctx, on, "a")) })
+		w.toggleFrozen(store.NewMemory(), "freeze")
+		w.run(n, func(on attached) {
+			w.requireSums(on, 1, "frozen")
+			err := pay(w.ctx, on, "a")
+			require.ErrorContains(t, err, "the account is frozen")
+			require.NotErrorIs(t, err, spec.ErrPaymentInDoubt)
+			for range 60 { // repeats must not prolong the retries
+				w.sleep(time.Second)
+				err = pay(w.ctx, on, "a")
+			}
+			require.ErrorIs(t, err, spec.ErrPaymentInDoubt)
+		})
+	})
+}
+
+func TestOnlyItsOwnNameRevivesAPaymentInDoubt(t *testing.T) {
+	for next, sumOfFirst := range map[string]uint64{"a": 1, "in place of a": 0} {
+		simulatePayers(t, func(w *payers) {
+			own, other := store.NewMemory(), store.NewMemory()
+			w.recordOnly(own, "a")
+			w.toggleFrozen(other, "freeze")
+			w.run(fullNode{store: own}, func(on attached) {
+				w.requireSums(on, 1, "frozen")
+				require.ErrorIs(t, pay(w.ctx, on, "a"), spec.ErrPaymentInDoubt)
+			})
+			w.toggleFrozen(other, "thaw")
+			w.run(fullNode{store: own}, func(on attached) {
+				w.requireSums(on, 2, "frozen")
+				w.paid(on, next, "b")
+				w.requireSums(on, sumOfFirst, "a")
+			})
+		})
+	}
+}
+
+// exported writes the state in a stopped node's store to a file.
+func (w *payers) exported(st store.Store) home.Predecessor {
+	var state bytes.Buffer
+	var header node.ExportHeader
+	require.NoError(w, registry.Run(w.ctx, func(ctx context.Context, s *registry.Scope) error {
+		defer s.Stop()
+		stopped, err := w.app.Prepare(ctx, s, app.Config{Genesis: w.home.Genesis, Consensus: "tendermint", Store: st})
+		if err == nil {
+			header, err = stopped.Export(ctx, 0, &state)
+		}
+		return err
+	}))
+	file := filepath.Join(w.TempDir(), home.StateFile)
+	require.NoError(w, os.WriteFile(file, state.Bytes(), 0o600))
+	return home.Predecessor{File: file, Root: header.Root}
+}
+
+func TestARelaunchedChainRefusesTheNamesThatItsStateMayHold(t *testing.T) {
+	simulatePayers(t, func(w *payers) {
+		old := store.NewMemory()
+		w.run(fullNode{store: old}, func(on attached) { w.paid(on, "a") })
+		w.from = w.exported(old)
+		w.launch(env.Now(w.ctx).Add(time.Minute)) // operators start their nodes before the chain
+		w.run(fullNode{store: store.NewMemory()}, func(on attached) {
+			require.ErrorIs(t, pay(w.ctx, on, "a"), spec.ErrRecordsLost)
+		})
+		w.sleep(time.Minute)
+		w.run(fullNode{store: store.NewMemory(), other: true}, func(on attached) { w.paid(on, "of an unused account") })
 	})
 }
 

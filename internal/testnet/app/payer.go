@@ -156,6 +156,9 @@ func (p *payer) nextNonce(ctx context.Context) (uint64, error) {
 	// A crash or an error may have come between a record and the pool. Such a payment keeps its nonce, unless
 	// the ledger refuses it: all later payments would otherwise wait behind it for ever.
 	err = p.records.eachOpen(next, func(open *openPayment) error {
+		if open.InDoubt { // the new payment may be its replacement, and the ledger may take both by now
+			return nil
+		}
 		if err := p.submit(ctx, open); !isRefusal(err) {
 			return err
 		}
@@ -223,8 +226,10 @@ func (p *payer) repeat(ctx context.Context, record paymentRecord) error {
 	}
 	refusal := p.submit(ctx, open)
 	if !isRefusal(refusal) {
-		return refusal
+		return errors.Join(refusal, p.records.setInDoubt(ctx, open, false))
 	}
+	// This comes before the outcome, or the pool could revive the payment and see it into a block between the two.
+	retrying := stm.Peek(ctx, func(tx *stm.Tx) bool { return p.node.pool.Journaled(tx, record.ID) })
 	result, err := p.outcomeOf(ctx, open) // settleForever may not have come so far
 	if err != nil {
 		return err
@@ -232,6 +237,12 @@ func (p *payer) repeat(ctx context.Context, record paymentRecord) error {
 	if result != unsettled {
 		record.Outcome = result
 		return record.failure()
+	}
+	if retrying { // it runs as soon as the account has funds again, and a payment under another name would run too
+		return fmt.Errorf("transaction %v is refused for now, but the pool still tries it at each block, so repeat the call: %w", record.ID, refusal)
+	}
+	if err := p.records.setInDoubt(ctx, open, true); err != nil {
+		return err
 	}
 	return fmt.Errorf("%w: transaction %v with nonce %d is refused: %w", spec.ErrPaymentInDoubt, record.ID, record.Nonce, refusal)
 }

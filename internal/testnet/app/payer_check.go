@@ -18,8 +18,8 @@ import (
 )
 
 // An account outlives its store, since it follows from the host key. A store that was restored, or has begun
-// on a running chain, may thus lack names that have been paid. It compares its records with the account once.
-// No other store does, because a nonce without a record is ordinary there: AccountKey has used it, or v0.10.0.
+// on a running or relaunched chain, may thus lack names that have been paid. It compares its records with the account
+// once. No other store does, because a nonce without a record is ordinary there: AccountKey has used it, or v0.10.0.
 const (
 	incompleteKey = paymentsPrefix + "incomplete"
 	checkedPrefix = paymentsPrefix + "checked/" // and an account that has passed since
@@ -45,7 +45,8 @@ func (p *Prepared) markIfNew(ctx context.Context) error {
 		return err
 	}
 	changes := []payment.Change{put(incompleteKey, true)}
-	if env.Now(ctx).Before(p.cfg.Genesis.SlotStart(1)) { // the chain is too young to have a payment
+	// A chain without a block has no payment, unless it is relaunched from the state of another.
+	if env.Now(ctx).Before(p.cfg.Genesis.SlotStart(1)) && exportedState(p.cfg.StateFile) == nil {
 		for _, a := range p.app.attachments {
 			changes = append(changes, put(checkedKey(p.attached.host.named[a.Name].key), true))
 		}
@@ -91,7 +92,7 @@ func (p *payer) checkRecords(ctx context.Context) error {
 			return err
 		}
 		if explained < next {
-			p.refusal = fmt.Errorf("%w: it was lost or restored, and knows nothing of the nonces %d to %d. Make sure that the program "+
+			p.refusal = fmt.Errorf("%w: it is new or was restored, and knows nothing of the nonces %d to %d. Make sure that the program "+
 				"will not ask for those payments again, and start the node with --%s %d",
 				spec.ErrRecordsLost, explained, next-1, optionName(spec.Attachment{Name: p.attachment}, resumeOption()), next)
 		}

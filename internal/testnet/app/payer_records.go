@@ -50,6 +50,8 @@ type openPayment struct {
 	Nonce  uint64
 	From   chain.BlockNo // the first block that can hold it
 	Signed []byte
+	// InDoubt says that Send has last answered spec.ErrPaymentInDoubt, so the program may have paid under another name.
+	InDoubt bool
 }
 
 func (o *openPayment) id() chain.Hash { return chain.HashOf(o.Signed) }
@@ -132,6 +134,14 @@ func (r paymentRecords) add(ctx context.Context, digest chain.Hash, open *openPa
 
 func (r paymentRecords) erase(ctx context.Context, open *openPayment) error {
 	return writeDurably(ctx, r.store, payment.Change{Key: namePrefix + open.Name}, payment.Change{Key: open.key()})
+}
+
+func (r paymentRecords) setInDoubt(ctx context.Context, open *openPayment, inDoubt bool) error {
+	if open.InDoubt == inDoubt {
+		return nil
+	}
+	open.InDoubt = inDoubt
+	return writeDurably(ctx, r.store, put(open.key(), open))
 }
 
 // settle must be called in the order of the nonces.

@@ -12,11 +12,12 @@ var (
 	// can never run, so it is safe to make it under another name.
 	ErrNonceTaken = errors.New("another transaction has taken the payment's nonce, so the payment will never run")
 
-	// ErrPaymentInDoubt says that the ledger now refuses the payment's transaction, as after its expiry, or
-	// that the node lacks the block that has used its nonce. Read the chain before you pay under another name.
+	// ErrPaymentInDoubt says that the ledger refuses the payment's transaction and the node's pool has given it up,
+	// or that the node lacks the block that has used its nonce. Read the chain before you pay under another name.
+	// From then on, only a repeat of its own name submits the transaction again.
 	ErrPaymentInDoubt = errors.New("the payment cannot be signed again, so read the chain before you pay under another name")
 
-	// ErrRecordsLost says that the node's store was lost or restored, and that the account has made
-	// transactions of which the store knows nothing. The name may be that of one of them.
+	// ErrRecordsLost says that the node's store was lost or restored, or its chain relaunched, and that the
+	// account has made transactions of which the store knows nothing. The name may be that of one of them.
 	ErrRecordsLost = errors.New("this store lacks the names of some of the account's payments")
 )
