@@ -2,6 +2,7 @@ package healing
 
 import (
 	"context"
+	"errors"
 	"io"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/chainsync"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -21,7 +23,6 @@ import (
 type slowLink struct {
 	perByte   time.Duration
 	busyUntil time.Time
-	wasSlow   bool
 }
 
 // slowNetwork puts the streams over which a node pulls blocks and votes on a slowLink. Chain-sync stays
@@ -82,12 +83,13 @@ func (n *honestNetwork) connectVictim(cfg *config) {
 // reports whether that validator has needed a snapshot to return.
 func (n *honestNetwork) slowDownVictim() (tookSnapshot bool) {
 	before := n.victimDecoded
-	n.link.wasSlow = true
+	n.victimBlocks = map[chain.Tip]bool{}
 	for range n.slowSlots() {
 		payment := n.nextPayment()
 		n.link.perByte = n.Slot * 100 / time.Duration(n.SlowPercent*len(payment))
 		n.Submit(0, payment)
 		n.Sleep(n.Slot)
+		n.noteVictimBlocks()
 
 		// A link on which the victim cannot even outrun its own blocks is a partition, which must end well before K blocks.
 		isParted := n.entry.Traits.Forks && n.privateBlocks() >= max(n.K/2, n.K-10)
@@ -130,11 +132,33 @@ func (n *honestNetwork) sharedHeight() chain.BlockNo {
 // privateBlocks returns the length of the victim's fork. It reads the tip first, since a jump may come between the two.
 func (n *honestNetwork) privateBlocks() int { return int(n.Height(victim)) - int(n.sharedHeight()) }
 
-// awaitVictim waits until the victim has the block that node 0 has now, or a later one. The manual lets
-// the victim ask for a pin only if its final block is older than the trust period.
+func (n *honestNetwork) noteVictimBlocks() {
+	selected := nodetest.Query(n, n.Node(victim).Selection).Fragment
+	for i := range selected.Len() {
+		n.victimBlocks[selected.At(i).Tip()] = true
+	}
+}
+
+// victimHadFork reports whether a warning of a deep fork names the victim, and the slow link has really
+// left it with another block at the height of the warning node's final one.
+func (n *honestNetwork) victimHadFork(e node.PeerEvent) bool {
+	fork, ok := errors.AsType[*chainsync.DeepForkError](e.Err)
+	if !ok || e.Peer != n.At[victim].ID {
+		return false
+	}
+	for block := range n.victimBlocks {
+		if block.BlockNo == fork.Final.BlockNo && block != fork.Final {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitVictim waits until the victim has the block that node 0 has now, or a later one.
 func (n *honestNetwork) awaitVictim() {
 	goal := n.Height(0)
 	n.await("the return of the validator on the slow link", func() bool {
+		n.noteVictimBlocks()
 		if n.entry.Traits.Forks && !n.entry.FinalityLags() { // a pin would hide this
 			n.Less(n.privateBlocks(), n.K, "the validator makes its private fork final")
 		}
@@ -148,7 +172,13 @@ func (n *honestNetwork) awaitVictim() {
 	})
 }
 
+// victimNeedsPin reports whether the victim asks for a pin, and may: the manual allows that only if its
+// final block is older than the trust period.
 func (n *honestNetwork) victimNeedsPin() bool {
+	final := nodetest.Query(n, n.Node(victim).Finalized)
+	if env.Since(n.Ctx, n.Genesis.SlotStart(final.Point.Slot)) <= n.Period {
+		return false
+	}
 	cause := nodetest.Query(n, func(tx *stm.Tx) string {
 		pruned, _ := n.health[victim].Get(tx, health.Pruned)
 		return pruned.Cause

@@ -74,6 +74,7 @@ type honestNetwork struct {
 	link          slowLink            // of the victim
 	victimHasPin  bool                // it has asked for one after the slow link
 	victimDecoded int                 // states, at its starts and from snapshots
+	victimBlocks  map[chain.Tip]bool  // that it has selected on the slow link, and until its return
 	generations   process.MemoryFiles // of the guarded validator
 }
 
@@ -200,9 +201,7 @@ func (n *honestNetwork) requireHealth() {
 		n.requireReady(i)
 		n.NoError(n.At[i].Warned(node.Violated, node.Mismatched, node.Equivocated, node.StoreLost, node.OwnBlockRefused))
 		for _, e := range n.At[i].Warnings() {
-			// The victim's peers may see its last own blocks beside their final ones. It must see no such fork itself.
-			isExpected := n.link.wasSlow && e.Peer == n.At[victim].ID
-			n.False(e.Kind == node.DeepFork && !isExpected, "node %d: %v", i, e.Err)
+			n.False(e.Kind == node.DeepFork && !n.victimHadFork(e), "node %d: %v", i, e.Err)
 		}
 		if err := n.At[i].Warned(node.EngineWarning); !n.wasLate && errors.Is(err, light.ErrExpired) {
 			n.Must(fmt.Errorf("node %d was never away: %w", i, err))
