@@ -46,7 +46,7 @@ func decodeNothing(from io.Reader, _ chain.Block) (int, error) {
 	return 0, err
 }
 
-// race describes an honest network whose nodes all prune. Two full nodes follow the validators.
+// race describes an honest network whose nodes all prune. Up to three full nodes follow the validators.
 type race struct {
 	protocol                         string
 	validators, k, retain, bodyBytes int
@@ -61,7 +61,7 @@ type racing struct {
 func (r race) run(t *testing.T, script func(racing)) {
 	e, err := builtin.Catalog().Lookup(r.protocol)
 	require.NoError(t, err)
-	setup := nodetest.Setup{Validators: r.validators, FullNodes: 2, Engine: e.Engine, Net: simnet.Config{Latency: 10 * time.Millisecond}}
+	setup := nodetest.Setup{Validators: r.validators, FullNodes: 3, Engine: e.Engine, Net: simnet.Config{Latency: 10 * time.Millisecond}}
 	open := nodetest.Fixed(node.Config[int, byte]{
 		Ledger: make(padded, r.bodyBytes), K: r.k, Retain: r.retain, SnapshotEvery: 8,
 		Encode: func(int) iter.Seq[[]byte] { return slices.Values([][]byte{{0}}) },
@@ -92,11 +92,16 @@ func (c racing) overtake(slow, bytesPerSlot int) {
 	c.Start(c.All()[:max(source, slow)+1]...)
 	c.sleepSlots(paddedFrom)
 	c.Must(c.Net.Throttle(c.Ctx, nodetest.ID(source), bytesPerSlot*int(time.Second/c.Genesis.SlotLength)))
+	c.awaitOvertaken(slow, source)
+	c.Must(c.Net.Throttle(c.Ctx, nodetest.ID(source), 0))
+}
+
+// awaitOvertaken waits until a source has pruned beyond the tip of a slow node.
+func (c racing) awaitOvertaken(slow, source int) {
 	for slots := 0; c.oldest(source) <= c.Height(slow)+2; slots += 2 {
 		require.Less(c, slots, 10*c.k, "pruning has not overtaken the node")
 		c.sleepSlots(2)
 	}
-	c.Must(c.Net.Throttle(c.Ctx, nodetest.ID(source), 0))
 }
 
 // requireReturn waits until node i is back on the chain of node 0, which no replay can bring about.
