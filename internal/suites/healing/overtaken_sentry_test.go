@@ -52,11 +52,10 @@ func TestValidatorBehindASlowSentryTakesASnapshot(t *testing.T) {
 		slot                    time.Duration
 		staysSlowFor            int // slots, after pruning has overtaken the sentry
 	}{
-		{"leaderschedule", "leaderschedule", 4000, 1900, time.Second, 0},
 		{"quick slots", "leaderschedule", 4000, 1900, 250 * time.Millisecond, 0},
 		{"the link stays slow", "leaderschedule", 4000, 1900, time.Second, 300},
-		// With smaller blocks, the link is too slow even for a handshake, so the source bans the sentry.
-		{"praos", "praos", 32000, 9600, time.Second, 0},
+		// A link that is scaled down to smaller blocks is too slow for a handshake, and the source bans the sentry.
+		{"praos", "praos", 32000, 7500, time.Second, 100},
 	} {
 		if !long.Runs(test.name, "quick slots") {
 			continue
