@@ -8,5 +8,5 @@ import (
 )
 
 func send(ctx context.Context, on attached, name string, args spec.Args) (chain.Hash, error) {
-	return on.Send(ctx, "send", args)
+	return on.Send(ctx, name, "send", args)
 }
