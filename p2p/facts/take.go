@@ -16,8 +16,14 @@ import (
 // leaseFor is how long others wait for a fact that one session verifies; then they may too.
 const leaseFor = time.Second
 
+// watchAfter is how long a session works on a message before it watches its stream, which withdrawn needs. It
+// does not watch at once, because that ends the time which package account counts as the peer's load.
+const watchAfter = time.Second
+
+var errWatchDue = errors.New("facts: the stream must be watched first")
+
 // take checks what came, cheapest first, and hands over what is new.
-func (p *pull[F]) take(ctx context.Context, m *MsgFacts) error {
+func (p *pull[F]) take(ctx context.Context, m *MsgFacts, watchAt time.Time) error {
 	before := p.at
 	facts, err := p.read(m)
 	if err != nil {
@@ -34,18 +40,21 @@ func (p *pull[F]) take(ctx context.Context, m *MsgFacts) error {
 	if err := p.cfg.Verify(t.facts); err != nil {
 		return p.s.Invalid(err)
 	}
-	p.stream.Watch()                                                // for withdrawn
 	for ; p.cfg.Singly && len(t.facts) > 1; t.facts = t.facts[1:] { // the cursor moves only with the last fact
-		if err := p.handOver(ctx, t, Batch[F]{p.s.Peer(), m.Urgency, t.facts[:1:1], before}); err != nil {
+		if err := p.handOver(ctx, t, Batch[F]{p.s.Peer(), m.Urgency, t.facts[:1:1], before}, watchAt); err != nil {
 			return err
 		}
 	}
-	return p.handOver(ctx, t, Batch[F]{p.s.Peer(), m.Urgency, t.facts, p.at})
+	return p.handOver(ctx, t, Batch[F]{p.s.Peer(), m.Urgency, t.facts, p.at}, watchAt)
 }
 
 // handOver gives Take those of the task's facts that are in b, as far as they are still new.
-func (p *pull[F]) handOver(ctx context.Context, t task[F], b Batch[F]) error {
-	return stm.Do(ctx, func(tx *stm.Tx) error {
+func (p *pull[F]) handOver(ctx context.Context, t task[F], b Batch[F], watchAt time.Time) error {
+	watched := false
+	give := func(tx *stm.Tx) error {
+		if !watched && env.Reached(tx, watchAt) {
+			return errWatchDue
+		}
 		if err := p.withdrawn(tx); err != nil {
 			return err
 		}
@@ -60,7 +69,13 @@ func (p *pull[F]) handOver(ctx context.Context, t task[F], b Batch[F]) error {
 			p.late.Set(tx, late+1)
 		}
 		return p.cfg.Take(tx, Batch[F]{b.Peer, b.Urgency, facts, b.At})
-	})
+	}
+	if err := stm.Do(ctx, give); !errors.Is(err, errWatchDue) {
+		return err
+	}
+	p.stream.Watch()
+	watched = true
+	return stm.Do(ctx, give)
 }
 
 // withdrawn returns the reset by which the peer has given up on this session because it is too slow. What the

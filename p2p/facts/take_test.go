@@ -10,7 +10,9 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -37,6 +39,47 @@ func TestFactIsTakenOnceAfterALeaseExpires(t *testing.T) {
 			}, wire, wire)
 			require.Len(t, ours.took.Load(ctx), 1, "seed %d", seed)
 			return err
+		}).Err)
+	}
+}
+
+// watchedStream notes whether Watch was called since the last Read.
+type watchedStream struct {
+	p2p.Stream
+	watched bool
+}
+
+func (s *watchedStream) Watch() { s.watched = true }
+
+func (s *watchedStream) Read(p []byte) (int, error) {
+	s.watched = false
+	return s.Stream.Read(p)
+}
+
+// Watch ends the time that counts as the peer's load, but a real stream shows a reset only after it.
+func TestTheStreamIsWatchedOnlyIfTakeWaitsLong(t *testing.T) {
+	for wait, want := range map[time.Duration]bool{0: false, watchAfter / 2: false, 2 * watchAfter: true} {
+		require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+			theirs, ours := newNode(ctx, Limits{}), newNode(ctx, Limits{})
+			require.NoError(t, theirs.say(ctx, Urgent, cast(1, 1, 0)))
+			a, b := simnet.NewLink(ctx, simnet.Config{Latency: time.Millisecond}).Pipe()
+			stream, cfg, room := &watchedStream{Stream: a}, ours.config(), env.Now(ctx).Add(wait)
+			watched := false
+			cfg.Take = func(tx *stm.Tx, _ Batch[vote]) error {
+				tx.Check(env.Reached(tx, room))
+				watched = stream.watched
+				return errEnough
+			}
+			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				s.Go("serve", func(ctx context.Context) error {
+					_ = Serve(ctx, p2p.Conn{Peer: "client", Stream: b}, theirs.pool) // the client ends it
+					return nil
+				})
+				require.ErrorIs(t, client(cfg).Pull(ctx, p2p.Conn{Peer: "server", Stream: stream}), errEnough)
+				require.Equal(t, want, watched, "after %v", wait)
+				s.Stop()
+				return nil
+			})
 		}).Err)
 	}
 }

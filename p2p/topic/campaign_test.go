@@ -37,8 +37,8 @@ type memberPlan struct {
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
-// drawPlan returns a flood for every fifth seed, which is more than a topic holds for a peer. In the other
-// plans even the slowest node stays within that backlog.
+// drawPlan returns a flood for every fifth seed, which is more than a topic holds for a peer. Only a publisher's
+// sole peer may be slow in a flood. In the other plans even the slowest node stays within that backlog.
 func drawPlan(seed uint64) plan {
 	r := rand.New(rand.NewPCG(seed, 0))
 	p := plan{Shape: pick(r, "line", "star", "ring", "full", "random")}
@@ -60,12 +60,16 @@ func drawPlan(seed uint64) plan {
 	for i := range nodes {
 		m := memberPlan{Dial: drawDials(r, p.Shape, i, nodes), Keep: pick(r, 0, 0, 1, 4, 100, 5000)}
 		if !flood {
-			m.Work, m.Uplink = pick[time.Duration](r, 0, 0, 1, 20)*time.Millisecond, pick(r, 0, 0, 0, 200<<10)
+			m.Work, m.Uplink = pick[time.Duration](r, 0, 0, 1, 20, 100)*time.Millisecond, pick(r, 0, 0, 0, 200<<10)
 		}
 		p.Members = append(p.Members, m)
 	}
 	for _, i := range r.Perm(nodes)[:publishers] {
 		p.Members[i].Publishes = true
+	}
+	if flood && nodes == 2 && publishers == 1 {
+		receiver := slices.IndexFunc(p.Members, func(m memberPlan) bool { return !m.Publishes })
+		p.Members[receiver].Work = pick[time.Duration](r, 0, 1500, 3000, 20_000, 100_000) * time.Microsecond
 	}
 	if !flood && r.IntN(2) == 0 {
 		p.Members = append(p.Members, memberPlan{Dial: r.Perm(nodes)[:1+r.IntN(2)], Late: true})

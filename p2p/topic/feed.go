@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/facts"
 	"github.com/synodkit/synod/p2p/table"
@@ -19,12 +21,21 @@ const (
 	reportAfterBytes = 32 << 10
 )
 
-// MissedError says that a peer was not sent some messages, because it was too slow. It may have got them
-// from other nodes.
-type MissedError struct{ Messages uint64 }
+// reportEvery makes a feed that sends little report too, or a slow peer would show no progress within stallAfter.
+const reportEvery = windowTime / 2
 
-// Error gives the number of messages and the limits.
+// MissedError says that a peer was not sent some messages, because it was too slow or its session has ended.
+// It may have got them from other nodes.
+type MissedError struct {
+	Messages uint64
+	ended    bool
+}
+
+// Error gives the number of messages and the cause.
 func (e *MissedError) Error() string {
+	if e.ended {
+		return fmt.Sprintf("topic: the peer has missed %d messages, since its session ended before they were sent", e.Messages)
+	}
 	return fmt.Sprintf("topic: the peer has missed %d messages, since it was more than %d messages or %d MiB behind",
 		e.Messages, backlogMax, heldBytesMax>>20)
 }
@@ -35,6 +46,7 @@ type feed struct {
 	conn       p2p.Conn
 	next       uint64 // the number after the last message that was sent
 	unreported volume
+	reportedAt time.Time
 }
 
 // serve sends one peer the kept messages and all later ones, until the session ends.
@@ -84,10 +96,12 @@ func (f *feed) sent(ctx context.Context, m *facts.MsgFacts) {
 		f.unreported.messages++
 		f.unreported.bytes += uint64(len(raw))
 	}
-	if missed > 0 || f.unreported.messages >= reportAfter || f.unreported.bytes >= reportAfterBytes {
-		f.unreported = volume{}
+	now := env.Now(ctx)
+	much := f.unreported.messages >= reportAfter || f.unreported.bytes >= reportAfterBytes
+	if missed > 0 || much || now.Sub(f.reportedAt) >= reportEvery {
+		f.unreported, f.reportedAt = volume{}, now
 		stm.Commit(ctx, func(tx *stm.Tx) { f.report(tx, missed) })
-		f.noteMissed(ctx, missed)
+		f.noteMissed(ctx, MissedError{Messages: missed})
 	}
 }
 
@@ -107,19 +121,20 @@ func (f *feed) report(tx *stm.Tx, missed uint64) {
 // close counts the unsent messages as missed, except those that the peer's next session would get.
 func (f *feed) close(ctx context.Context) {
 	o := f.outbox
-	f.noteMissed(ctx, stm.Peek(ctx, func(tx *stm.Tx) uint64 {
+	missed := stm.Peek(ctx, func(tx *stm.Tx) uint64 {
 		o.remove(tx, f)
 		o.settle(tx)
 		return shortfall(f.next, o.firstKept(tx))
-	}))
+	})
+	f.noteMissed(ctx, MissedError{Messages: missed, ended: true})
 }
 
-func (f *feed) noteMissed(ctx context.Context, missed uint64) {
-	if missed == 0 {
+func (f *feed) noteMissed(ctx context.Context, missed MissedError) {
+	if missed.Messages == 0 {
 		return
 	}
-	stm.Commit(ctx, func(tx *stm.Tx) { f.outbox.missed.Set(tx, f.outbox.missed.Get(tx)+missed) })
+	stm.Commit(ctx, func(tx *stm.Tx) { f.outbox.missed.Set(tx, f.outbox.missed.Get(tx)+missed.Messages) })
 	if f.conn.Failed != nil {
-		f.conn.Failed(ctx, &MissedError{Messages: missed})
+		f.conn.Failed(ctx, &missed)
 	}
 }

@@ -78,12 +78,59 @@ func TestPublishersThatWaitTogetherLoseNothing(t *testing.T) {
 	})
 }
 
+// The first messages come so seldom that Take never waits, which must not make the peer ask for many.
+func TestALoopWaitsForASolePeerThatWorksSteadily(t *testing.T) {
+	const early, count = 50, 11_000
+	for _, work := range []time.Duration{1500 * time.Microsecond, 100 * time.Millisecond} {
+		simulate(t, func(w *world) {
+			a, slow := w.member("0", memberPlan{}), w.member("slow", memberPlan{Dial: []int{0}, Work: work})
+			for range early {
+				w.loop(a, 1, 50)
+			}
+			w.loop(a, count, 50)
+			w.awaitRest(a, slow)
+			w.Equal(early+count, len(slow.handled), "at %v for each message", work)
+			w.Zero(w.missed(a))
+		})
+	}
+}
+
+func TestAFastPeerGetsTwoFullWindowsInEachRoundTrip(t *testing.T) {
+	const roundTrip, count = 200 * time.Millisecond, 3 * 2048
+	simulateOn(t, 1, simnet.Config{Latency: roundTrip / 2}, func(w *world) {
+		a := w.member("0", memberPlan{})
+		w.member("quick", memberPlan{Dial: []int{0}})
+		w.sleep(time.Second)
+		w.LessOrEqual(w.loop(a, count, 0), 6*roundTrip, "in a new session")
+		w.LessOrEqual(w.loop(a, count, 0), 3*roundTrip, "after a pause")
+	})
+}
+
+func TestAPeerThatLeavesIsNotCalledSlow(t *testing.T) {
+	simulate(t, func(w *world) {
+		a := w.member("0", memberPlan{Keep: 4})
+		w.NoError(registry.Run(w.ctx, func(_ context.Context, s *registry.Scope) error {
+			defer s.Stop()
+			brief := *w
+			brief.scope = s
+			brief.member("leaves", memberPlan{Dial: []int{0}, Work: time.Hour})
+			w.loop(a, 100, 0)
+			return nil
+		}))
+		w.sleep(time.Minute)
+		w.Positive(w.missed(a))
+		w.ErrorContains(a.failures[0].Err, "since its session ended before they were sent")
+	})
+}
+
 func TestASlowPeersMissedMessagesAreCounted(t *testing.T) {
 	const count = 12_000
 	simulate(t, func(w *world) {
 		a, slow := w.member("0", memberPlan{}), w.member("slow", memberPlan{Dial: []int{0}, Work: 5 * time.Millisecond})
+		quick := w.member("quick", memberPlan{Dial: []int{0}})
 		w.loop(a, count, 0)
-		w.awaitRest(a, slow)
+		w.awaitRest(a, quick, slow)
+		w.ErrorContains(a.failures[0].Err, "more than 8192 messages or 16 MiB behind")
 		w.Positive(w.missed(a))
 		w.Equal(count, len(slow.handled)+w.missed(a))
 	})
