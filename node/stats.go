@@ -1,6 +1,7 @@
 package node
 
 import (
+	"maps"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -21,6 +22,8 @@ type Stats struct {
 	Chain    chainsel.Stats
 	Mempool  mempool.Stats
 	Conduct  peers.Stats
+
+	Missed map[string]uint64 `metric:"attached_missed_messages_total,protocol" help:"Messages of a topic that were not sent to a peer because it was too slow or has left."`
 }
 
 func (n *assembly) Stats(tx *stm.Tx) Stats {
@@ -31,6 +34,7 @@ func (n *assembly) Stats(tx *stm.Tx) Stats {
 	return Stats{
 		Height: tip.BlockNo, Slot: tip.Point.Slot, Peers: len(n.follower.Peers(tx)), Sessions: open, Forged: n.Forged(tx),
 		Chain: n.view.chain.Stats(tx), Mempool: n.pool.Stats(tx), Conduct: n.cfg.Peers.Stats(tx),
+		Missed: maps.Clone(n.alerts.missed.Get(tx)),
 	}
 }
 
