@@ -20,6 +20,7 @@ const (
 const (
 	messageFacts = 256      // in one message
 	messageBytes = 64 << 10 // of several facts in one message
+	grantsMax    = 1024     // under way: two windows, and the receipts of a slow client
 	patienceMax  = time.Second
 	beginLimit   = 10 * time.Second
 	closeLimit   = 5 * time.Second
@@ -52,7 +53,7 @@ func Protocol() *table.Protocol {
 		},
 		Messages: []table.MessageSpec{
 			{Tag: 0, Name: "Begin", From: start, To: "Idle", New: table.New[MsgBegin]},
-			{Tag: 1, Name: "Grant", From: idle, To: "Streaming", Pipeline: table.Marks{Low: 1, High: 2}, New: table.New[MsgGrant], Rules: []table.Rule{
+			{Tag: 1, Name: "Grant", From: idle, To: "Streaming", Pipeline: table.Marks{Low: grantsMax - 1, High: grantsMax}, New: table.New[MsgGrant], Rules: []table.Rule{
 				{Op: table.Within, Field: "len(Filter)", Of: func(m table.Message) uint64 { return uint64(len(m.(*MsgGrant).Filter)) }, Max: filterBytesMax},
 				{Op: table.Within, Field: "Facts", Of: grantedFacts, Min: 1, Max: FactsMax},
 				{Op: table.Within, Field: "Bytes", Of: grantedBytes, Min: 1, Max: BytesMax},

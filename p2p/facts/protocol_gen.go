@@ -41,7 +41,7 @@ type initiatorIdle struct {
 	turn p2p.Turn
 }
 
-// Pipeline is for sending up to 2 Grant before the first is answered.
+// Pipeline is for sending up to 1024 Grant before the first is answered.
 func (s initiatorIdle) Pipeline() initiatorIdlePipeline { return initiatorIdlePipeline{s.turn} }
 
 // Grant sends a Grant and goes to Streaming.
@@ -114,7 +114,7 @@ func (s initiatorIdlePipeline) Grant(m *MsgGrant) (initiatorIdlePipeline, error)
 	return initiatorIdlePipeline{next}, err
 }
 
-// Room says whether to send another now: up to 2, and then again once no more than 1 are not answered.
+// Room says whether to send another now: up to 1024, and then again once no more than 1023 are not answered.
 func (s initiatorIdlePipeline) Room() bool { return s.turn.Room() }
 
 // Idle is the state that the pipeline began in, once every Grant is answered; before that it is an error, which ends the session.

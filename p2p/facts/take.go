@@ -44,6 +44,7 @@ func (p *pull[F]) take(ctx context.Context, m *MsgFacts, watchAt time.Time) erro
 		if err := p.handOver(ctx, t, Batch[F]{p.s.Peer(), m.Urgency, t.facts[:1:1], before}, watchAt); err != nil {
 			return err
 		}
+		p.acknowledge(ctx)
 	}
 	return p.handOver(ctx, t, Batch[F]{p.s.Peer(), m.Urgency, t.facts, p.at}, watchAt)
 }

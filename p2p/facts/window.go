@@ -1,6 +1,11 @@
 package facts
 
-import "time"
+import (
+	"context"
+	"time"
+
+	"github.com/synodkit/synod/env"
+)
 
 const (
 	firstWindow     = 4 // facts, since nothing is known yet of the client's speed
@@ -36,4 +41,31 @@ func (u usage) resize(size int, target time.Duration, now time.Time) int {
 	}
 	grown := max(size, min(within(now.Sub(u.began)), windowGrowthMax*u.facts))
 	return max(1, min(grown, within(u.busy)))
+}
+
+// resize sizes the next window by the oldest, which is used up.
+func (p *pull[F]) resize(ctx context.Context) {
+	if p.cfg.WindowTime > 0 {
+		p.size = min(p.granted[0].usage.resize(p.size, p.cfg.WindowTime, env.Now(ctx)), p.cfg.FactsMax)
+	}
+}
+
+// work is the time that a client has spent on facts.
+type work struct {
+	since      time.Time     // up to when it is counted, within the message in hand
+	unreported time.Duration // since the latest grant
+}
+
+// acknowledge follows a step of work, and sends a receipt if the peer has had no grant for a WindowTime of work.
+// Windows that were sized before the client slowed down would otherwise hide its progress for minutes.
+func (p *pull[F]) acknowledge(ctx context.Context) {
+	if p.cfg.WindowTime <= 0 || p.failed != nil {
+		return
+	}
+	now := env.Now(ctx)
+	p.work = work{since: now, unreported: p.work.unreported + now.Sub(p.work.since)}
+	if p.work.unreported < p.cfg.WindowTime || !p.pipe.Room() {
+		return
+	}
+	p.failed = p.grant(granted{facts: 1, receipt: true})
 }

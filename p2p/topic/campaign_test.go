@@ -30,6 +30,7 @@ type memberPlan struct {
 	Dial      []int
 	Keep      int
 	Work      time.Duration // for each message
+	Queue     int           // how many messages Take accepts ahead of that work
 	Uplink    int           // bytes per second
 	Publishes bool
 	Late      bool // it joins after plan.Early messages of each publisher
@@ -70,6 +71,9 @@ func drawPlan(seed uint64) plan {
 	if flood && nodes == 2 && publishers == 1 {
 		receiver := slices.IndexFunc(p.Members, func(m memberPlan) bool { return !m.Publishes })
 		p.Members[receiver].Work = pick[time.Duration](r, 0, 1500, 3000, 20_000, 100_000) * time.Microsecond
+		if p.Bytes == 0 { // the package comment gives the limit for larger messages
+			p.Members[receiver].Queue = pick(r, 0, 64, 1000)
+		}
 	}
 	if !flood && r.IntN(2) == 0 {
 		p.Members = append(p.Members, memberPlan{Dial: r.Perm(nodes)[:1+r.IntN(2)], Late: true})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -44,8 +45,8 @@ func (w *world) member(name string, p memberPlan) *member {
 		Verify: func(note) error { return nil },
 		Take: func(tx *stm.Tx, n note) {
 			if p.Work > 0 {
-				tx.Check(env.Reached(tx, busyUntil.Get(tx)))
-				busyUntil.Set(tx, env.Time(tx).Add(p.Work))
+				tx.Check(env.Reached(tx, busyUntil.Get(tx).Add(-time.Duration(p.Queue)*p.Work)))
+				busyUntil.Set(tx, slices.MaxFunc([]time.Time{env.Time(tx), busyUntil.Get(tx)}, time.Time.Compare).Add(p.Work))
 			}
 			tx.OnCommit(func() { m.handle(noteID{n.Author, n.Number}) })
 		},

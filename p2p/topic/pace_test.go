@@ -82,17 +82,28 @@ func TestPublishersThatWaitTogetherLoseNothing(t *testing.T) {
 func TestALoopWaitsForASolePeerThatWorksSteadily(t *testing.T) {
 	const early, count = 50, 11_000
 	for _, work := range []time.Duration{1500 * time.Microsecond, 100 * time.Millisecond} {
-		simulate(t, func(w *world) {
+		simulateOn(t, 1, simnet.Config{Latency: 200 * time.Millisecond}, func(w *world) {
 			a, slow := w.member("0", memberPlan{}), w.member("slow", memberPlan{Dial: []int{0}, Work: work})
 			for range early {
 				w.loop(a, 1, 50)
 			}
-			w.loop(a, count, 50)
+			w.loop(a, count, 1000)
 			w.awaitRest(a, slow)
 			w.Equal(early+count, len(slow.handled), "at %v for each message", work)
 			w.Zero(w.missed(a))
 		})
 	}
+}
+
+// The peer has asked for full windows by the time that its queue is full.
+func TestALoopWaitsForASolePeerThatSlowsDown(t *testing.T) {
+	const count = 12_000
+	simulate(t, func(w *world) {
+		a, slow := w.member("0", memberPlan{}), w.member("slow", memberPlan{Dial: []int{0}, Work: 100 * time.Millisecond, Queue: 1000})
+		w.loop(a, count, 50)
+		w.awaitRest(a, slow)
+		w.Equal(count, len(slow.handled))
+	})
 }
 
 func TestAFastPeerGetsTwoFullWindowsInEachRoundTrip(t *testing.T) {
