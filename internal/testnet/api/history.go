@@ -9,6 +9,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -46,6 +47,10 @@ type HistoryPage struct {
 	Since  uint64        `json:"since"`          // the node lacks the blocks up to this one
 	Height uint64        `json:"height"`         // of the last block in the index
 	Latest string        `json:"latest"`         // the cursor at the end of that block
+
+	// Truncated has the heights in the page's range whose own events are incomplete, if the filter has a kind.
+	// Any other page has an item for each.
+	Truncated []uint64 `json:"truncated,omitempty"`
 }
 
 // Path returns the route with the filter, and with a cursor as the parameter of that name.
@@ -70,8 +75,16 @@ func (c *Client) History(ctx context.Context, f HistoryFilter, before string) (H
 
 // HistoryEvent is one event of a stream.
 type HistoryEvent struct {
-	Cursor string       // after which the stream can be resumed
-	Item   *HistoryItem // nil if only the cursor has moved
+	Cursor    string       // after which the stream can be resumed
+	Item      *HistoryItem // nil if only the cursor has moved
+	Truncated bool         // the cursor's block is one of [HistoryPage.Truncated]
+}
+
+// Height returns the height of the cursor's block, with which a node of any release begins a cursor.
+func (e HistoryEvent) Height() uint64 {
+	digits, _, _ := strings.Cut(e.Cursor, ".")
+	height, _ := strconv.ParseUint(digits, 10, 64) // 0 for a text that no node has made
+	return height
 }
 
 // HistoryEvents yields the events of one connection. It ends with the loop or with an error, also if
@@ -120,6 +133,8 @@ func readHistoryEvent(lines *bufio.Scanner) (event HistoryEvent, _ error) {
 			event.Cursor = value
 		case field == "data":
 			data = value
+		case field == "truncated":
+			event.Truncated = true
 		case len(lines.Bytes()) > 0 || event.Cursor == "": // such as a proxy's comment
 		case data == "":
 			return event, nil

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"strings"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/history"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -19,13 +21,19 @@ func (n *Node) startHistory(s *registry.Scope) {
 	}
 	n.History = history.New(history.Config{
 		Store: n.cfg.Store, Genesis: n.cfg.Genesis, Chain: n.Chain, Finalized: n.Core.Finalized,
-		Logger: cmp.Or(n.cfg.Logger, slog.Default()), Entries: n.historyEntries, Canonical: n.app.canonicalValue,
+		Logger: cmp.Or(n.cfg.Logger, slog.Default()), Entries: n.historyEntries, Canonical: n.app.CanonicalValue,
 	})
 	s.Go("history", n.History.Run)
 }
 
-// canonicalValue gives an address with a checksum the ledger's form, and leaves any other text as it is.
-func (a *App) canonicalValue(text string) (string, error) {
+// CanonicalValue gives an address the ledger's form, and leaves any other text as it is. The address may have a
+// checksum, or be hexadecimal in either case, with or without 0x.
+func (a *App) CanonicalValue(text string) (string, error) {
+	if digits := strings.TrimPrefix(strings.TrimPrefix(text, "0x"), "0X"); len(digits) == 2*len(sign.PublicKey{}) {
+		if key, ok := a.keyOf(digits); ok {
+			return a.Address(key), nil
+		}
+	}
 	if !a.MeantAsChecksumAddress(text) {
 		return text, nil
 	}

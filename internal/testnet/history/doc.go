@@ -6,6 +6,8 @@
 // of final blocks, which begins after the node's oldest block. No block reads it, and the node can
 // always build it again, so no write waits for the disk.
 //
+// An index of release v0.10.0 lacks some keys. Run adds them in the background, while requests are served.
+//
 // A cursor names a block of the chain and a place in that block. The node keeps nothing for a client,
 // and so a client can go on at any node that has the block.
 //

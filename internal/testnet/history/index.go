@@ -120,14 +120,14 @@ func (x *Index) publish(ctx context.Context, s span) {
 	})
 }
 
-// follow indexes each final block. Pruning has a task of its own in s, so that it delays no new block.
+// follow indexes each final block. Pruning and repairs have their own task in s, so that they delay no new block.
 func (x *Index) follow(ctx context.Context, s *registry.Scope) error {
-	indexed, err := x.resume(ctx)
+	indexed, unrepaired, err := x.resume(ctx)
 	if err != nil {
 		return err
 	}
 	x.publish(ctx, indexed)
-	s.Go("prune", x.prune)
+	s.Go("maintain", func(ctx context.Context) error { return x.maintain(ctx, unrepaired) })
 	for {
 		base, err := stm.Query(ctx, func(tx *stm.Tx) chain.BlockNo {
 			base := x.cfg.Chain.Base(tx).BlockNo
@@ -184,10 +184,11 @@ func (x *Index) awaitBaseAbove(ctx context.Context, height chain.BlockNo) bool {
 
 // resume returns the part of the stored index that is final on the node's chain, and deletes all later
 // blocks. A crash can leave a part of a block there, and a rollback blocks of another chain.
-func (x *Index) resume(ctx context.Context) (span, error) {
-	raw, err := x.cfg.Store.Get([]byte(spanKey))
-	if err != nil && !errors.Is(err, store.ErrNotFound) {
-		return span{}, err
+// It also returns the height up to which that part needs [Index.repair].
+func (x *Index) resume(ctx context.Context) (_ span, unrepaired chain.BlockNo, _ error) {
+	raw, err := x.getOrNil([]byte(spanKey))
+	if err != nil {
+		return span{}, 0, err
 	}
 	var stored span
 	if chain.Unmarshal(raw, &stored) != nil { // there is none, or the index must be built again
@@ -198,15 +199,21 @@ func (x *Index) resume(ctx context.Context) (span, error) {
 	kept := span{Since: base.BlockNo, Tip: base}
 	tip, found, err := x.lastOnChain(ctx, stored)
 	if err != nil {
-		return span{}, err
+		return span{}, 0, err
 	}
 	if found {
 		kept = span{Since: stored.Since, Tip: tip}
 	}
-	if err := x.save(ctx, new(store.Batch), kept); err != nil {
-		return span{}, err
+	if unrepaired, err = x.loadUnrepaired(raw); err != nil {
+		return span{}, 0, err
 	}
-	return kept, x.deleteBlocks(ctx, kept.Tip.BlockNo+1, math.MaxUint64)
+	unrepaired = min(unrepaired, kept.Tip.BlockNo)
+	batch := new(store.Batch)
+	putUnrepaired(batch, unrepaired)
+	if err := x.save(ctx, batch, kept); err != nil {
+		return span{}, 0, err
+	}
+	return kept, unrepaired, x.deleteBlocks(ctx, kept.Tip.BlockNo+1, math.MaxUint64)
 }
 
 // lastOnChain returns a late block of a stored span that is final on the node's chain. It looks beyond

@@ -178,15 +178,15 @@ func TestPanicOfTheLedgerOnlyPausesTheHistory(t *testing.T) {
 	})
 }
 
-func TestOneItemCausesBoundedKeys(t *testing.T) {
+func TestEachValueOfAWideItemFindsIt(t *testing.T) {
 	var values []string
-	for i := range 3 * wordsMax {
+	for i := range 3000 {
 		values = append(values, fmt.Sprint(i))
 	}
 	s := newSite(t).start()
 	s.add(entry("wide", "alice", "k", values...))
 	require.Equal(t, values, s.pages(api.HistoryFilter{Value: "alice"})[0].Receipt.Events[0].Values)
-	require.Len(t, s.keys(), wordsMax+3, "also the item, the term of all items, and a list")
+	require.Len(t, s.pages(api.HistoryFilter{Value: "2999"}), 1)
 }
 
 func FuzzDecodeItem(f *testing.F) {

@@ -35,6 +35,7 @@ type site struct {
 	base, final stm.Var[chain.Tip]
 	index       *Index
 	stop        func()
+	canonical   func(string) (string, error)
 
 	mu      sync.Mutex
 	headers []*chain.Header // block 1 first
@@ -47,7 +48,7 @@ func newSite(t testing.TB) *site { return newSiteOn(t, store.NewMemory()) }
 func newSiteOn(t testing.TB, st store.Store) *site {
 	s := &site{
 		TB: t, genesis: chain.Genesis{Start: time.Unix(1e9, 0), SlotLength: time.Second},
-		store: &watchedStore{Store: st}, entries: map[chain.Hash]func() []Entry{}, stop: func() {},
+		store: &watchedStore{Store: st}, entries: map[chain.Hash]func() []Entry{}, stop: func() {}, canonical: canonical,
 	}
 	s.base.Store(t.Context(), s.genesis.Tip())
 	s.final.Store(t.Context(), s.genesis.Tip())
@@ -131,7 +132,7 @@ func (s *site) start() *site {
 	s.stop()
 	s.index = New(Config{
 		Store: s.store, Genesis: s.genesis, Chain: s, Finalized: s.final.Get, Logger: slog.New(slog.DiscardHandler),
-		Entries: func(b chain.Block) ([]Entry, error) { return s.entriesOf(b.Header), nil }, Canonical: canonical,
+		Entries: func(b chain.Block) ([]Entry, error) { return s.entriesOf(b.Header), nil }, Canonical: s.canonical,
 	})
 	ctx, cancel := context.WithCancel(s.Context())
 	var running sync.WaitGroup
@@ -236,11 +237,11 @@ func requireStatus(t testing.TB, status int, text string, err error) {
 	require.ErrorContains(t, err, fmt.Sprintf("(HTTP %d)", status))
 }
 
-// keys returns the keys of the index without the span.
+// keys returns the keys of the index that belong to blocks.
 func (s *site) keys() (keys []string) {
 	for e, err := range s.store.Store.Scan(nil, nil) {
 		require.NoError(s, err)
-		if string(e.Key) != spanKey {
+		if !slices.Contains([]string{spanKey, spanCopyKey, unrepairedKey}, string(e.Key)) {
 			keys = append(keys, string(e.Key))
 		}
 	}

@@ -19,7 +19,7 @@ const lagWait = 3 * time.Second
 
 // pageRequest is a checked request for a page.
 type pageRequest struct {
-	terms  []term
+	filter selection
 	before *cursor       // nil for the newest page
 	final  chain.BlockNo // the node's last final block, which the newest page must cover
 }
@@ -36,7 +36,7 @@ func (x *Index) Page(ctx context.Context, f api.HistoryFilter, before string) (a
 // preparePage checks a request, and gives the index some time to catch up. A client that has just seen
 // its transaction become final then finds that transaction in the newest page.
 func (x *Index) preparePage(ctx context.Context, f api.HistoryFilter, before string) (r pageRequest, err error) {
-	if r.terms, err = x.termsOf(f); err != nil {
+	if r.filter, err = x.selectionOf(f); err != nil {
 		return r, err
 	}
 	first := x.endOf(stm.Peek(ctx, x.cfg.Finalized))
@@ -68,18 +68,27 @@ func (x *Index) readPage(ctx context.Context, r pageRequest) (page api.HistoryPa
 		if err := x.checkChain(ctx, v, before); err != nil {
 			return err
 		}
-		page.Items, page.Next, err = x.itemsBefore(ctx, v, r.terms, before.place)
+		page.Items, page.Next, err = x.itemsBefore(ctx, v, r.filter, before.place)
+		for _, item := range page.Items {
+			if r.filter.showsOnlyHeight(item) {
+				page.Truncated = append(page.Truncated, item.Height)
+			}
+		}
+		page.Items = slices.DeleteFunc(page.Items, r.filter.showsOnlyHeight)
 		return err
 	})
 	return page, err
 }
 
 // itemsBefore returns the items of a page, and the cursor of the next page if there may be one.
-func (x *Index) itemsBefore(ctx context.Context, v view, terms []term, before place) (_ []api.HistoryItem, next string, _ error) {
+func (x *Index) itemsBefore(ctx context.Context, v view, s selection, before place) (_ []api.HistoryItem, next string, _ error) {
 	found := collected{items: []api.HistoryItem{}}
-	blocks := x.blocksWith(terms[0], v.Since, before.height)
-	if len(terms) == 2 {
-		blocks = x.blocksWithBoth(terms[0], terms[1], v.Since, before.height)
+	blocks := x.blocksWith(s.terms[0], v.Since, before.height)
+	if len(s.terms) == 2 {
+		blocks = x.blocksWithBoth(s.terms[0], s.terms[1], v.Since, before.height)
+	}
+	if s.isFiltered() {
+		blocks = x.withMarks(blocks, v.Since, before.height)
 	}
 	for block, err := range blocks {
 		if err != nil {

@@ -16,29 +16,43 @@ const (
 	itemsMax = 100
 	// pageBytes is the size of items at which a page ends. Their JSON can be several times larger.
 	pageBytes = 256 << 10
-	// lookupsMax bounds the work for one page, or for one step of a stream, however few items match.
+	// lookupsMax bounds the lookups of one page, or the blocks of one step of a stream, however few items match.
 	lookupsMax = 512
 )
 
 // errBehind says that the index has not reached a cursor's block yet.
 var errBehind = errors.New("the history has not reached the cursor")
 
-// termsOf returns the terms that an item must all have to pass a filter.
-func (x *Index) termsOf(f api.HistoryFilter) (terms []term, _ error) {
+// selection is a checked filter.
+type selection struct {
+	api.HistoryFilter
+	terms []term // that an item must all have, unless it is a mark
+}
+
+func (x *Index) selectionOf(f api.HistoryFilter) (selection, error) {
+	s := selection{HistoryFilter: f}
 	if f.Value != "" {
 		value, err := x.cfg.Canonical(f.Value)
 		if err != nil {
-			return nil, invalid("value: %w", err)
+			return s, invalid("value: %w", err)
 		}
-		terms = append(terms, word{valueRole, value}.term())
+		s.terms = append(s.terms, word{valueRole, value}.term())
 	}
 	if f.Kind != "" {
-		terms = append(terms, word{kindRole, f.Kind}.term())
+		s.terms = append(s.terms, word{kindRole, f.Kind}.term())
 	}
-	if len(terms) == 0 {
-		terms = append(terms, word{}.term())
+	if len(s.terms) == 0 {
+		s.terms = append(s.terms, word{}.term())
 	}
-	return terms, nil
+	return s, nil
+}
+
+func (s selection) isFiltered() bool { return s.HistoryFilter != api.HistoryFilter{} }
+
+// showsOnlyHeight reports whether an item is a mark that must be sent beside the items. A loop over one kind
+// relies on an event of that kind in each item. A loop over a value meets items of every shape anyway.
+func (s selection) showsOnlyHeight(item api.HistoryItem) bool {
+	return s.Kind != "" && s.Kind != truncatedKind && isMark(item.Tx, item.Receipt)
 }
 
 // reading runs read on the current view, and returns that view. It begins again if blocks have left the
@@ -75,7 +89,7 @@ func (x *Index) endAt(ctx context.Context, v view, height chain.BlockNo) (cursor
 // checkChain refuses a cursor of another chain. It cannot judge one below v.Since.
 func (x *Index) checkChain(ctx context.Context, v view, c cursor) error {
 	foreign := func(evidence string) error {
-		reason := fmt.Sprintf("the cursor is of another chain, as after a restore: %s; read the history again", evidence)
+		reason := fmt.Sprintf("the cursor is of another chain, as after a restore: %s; go on from a block that has survived", evidence)
 		return &api.StatusError{Status: http.StatusConflict, Reason: reason}
 	}
 	switch tip := x.endOf(v.Tip); {
@@ -117,7 +131,7 @@ type step struct {
 }
 
 // stepAfter reads the next items after a cursor. While the index lags behind the cursor, it reads none.
-func (x *Index) stepAfter(ctx context.Context, v view, terms []term, after cursor) (step, error) {
+func (x *Index) stepAfter(ctx context.Context, v view, s selection, after cursor) (step, error) {
 	if after.height < v.Since || after.height == v.Since && after.number != blockEnd {
 		reason := fmt.Sprintf("the cursor is in block %d, and this node's history begins after block %d: ask a node that keeps more blocks", after.height, v.Since)
 		return step{}, &api.StatusError{Status: http.StatusGone, Reason: reason}
@@ -128,12 +142,19 @@ func (x *Index) stepAfter(ctx context.Context, v view, terms []term, after curso
 		return step{}, err
 	}
 	var found collected
-	first, last := after.height, min(v.Tip.BlockNo, after.height+lookupsMax)
+	first := after.height
 	if after.number == blockEnd {
 		first++
 	}
+	if first+lookupsMax <= v.Tip.BlockNo { // a search costs more than a few lookups
+		var err error
+		if first, err = x.firstCandidate(s, first, v.Tip.BlockNo); err != nil {
+			return step{}, err
+		}
+	}
+	last := min(v.Tip.BlockNo, first+lookupsMax-1)
 	for height := first; height <= last; height++ {
-		numbers, err := x.numbersIn(height, terms)
+		numbers, err := x.selectedIn(height, s)
 		if err != nil {
 			return step{}, err
 		}
@@ -151,6 +172,45 @@ func (x *Index) stepAfter(ctx context.Context, v view, terms []term, after curso
 	}
 	next, err := x.endAt(ctx, v, last)
 	return step{found.items, next}, err
+}
+
+// firstCandidate returns a height from first to top, below which no block from first on has a selected item.
+func (x *Index) firstCandidate(s selection, first, top chain.BlockNo) (chain.BlockNo, error) {
+	candidate := first
+	for _, t := range s.terms {
+		var err error
+		if candidate, err = x.oldestBlock(t, candidate, top); err != nil {
+			return 0, err
+		}
+	}
+	return x.oldestBlock(markTerm(), first, candidate)
+}
+
+// oldestBlock returns the lowest height from first to top that has a term, or top if there is none. The keys
+// sort the newest first, so it has to bisect.
+func (x *Index) oldestBlock(t term, first, top chain.BlockNo) (chain.BlockNo, error) {
+	for probe := top - 1; first < top; probe = first + (top-first)/2 {
+		block, err := x.newestBlock(t, first-1, probe)
+		switch {
+		case err != nil:
+			return 0, err
+		case len(block.numbers) > 0:
+			top = block.height
+		default:
+			first = probe + 1
+		}
+	}
+	return top, nil
+}
+
+// selectedIn returns the selected items of a block, in order.
+func (x *Index) selectedIn(height chain.BlockNo, s selection) ([]uint32, error) {
+	numbers, err := x.numbersIn(height, s.terms)
+	if err != nil || !s.isFiltered() {
+		return numbers, err
+	}
+	marks, err := x.numbersIn(height, []term{markTerm()})
+	return union(numbers, marks), err
 }
 
 // numbersIn returns the items of a block that have all terms, in order.

@@ -18,6 +18,11 @@ const (
 	spanKey     = Prefix + "s"
 	blockPrefix = Prefix + "b"
 	termPrefix  = Prefix + "t"
+
+	// spanCopyKey repeats the span. Release v0.10.0 does not write it, so a difference shows its work.
+	spanCopyKey = Prefix + "c"
+	// unrepairedKey holds the height up to which blocks may lack keys.
+	unrepairedKey = Prefix + "u"
 )
 
 // These follow the height in a key below blockPrefix.
@@ -54,6 +59,7 @@ type word struct {
 const (
 	kindRole  = 'k'
 	valueRole = 'v'
+	markRole  = 'm' // without a text; finds the marks of truncated events
 )
 
 func (w word) term() term {

@@ -16,14 +16,18 @@ import (
 const (
 	heartbeat = 5 * time.Second  // of an idle stream, so that proxies keep it open
 	writeMax  = 10 * time.Second // after which a client that does not read loses its place
+	// stillMax ends a stream whose cursor stands still. The node may be halted or cut off, and only a new
+	// request lets a balancer choose another one. That request is accepted even by a node that is not ready,
+	// so a halt of the whole chain uses up no client's retries.
+	stillMax = 30 * time.Second
 )
 
 // stream is the state of one client. It has no queue: a slow client only reads the store later.
 type stream struct {
 	server
-	terms []term
-	at    cursor // the client has been given all items up to here
-	seen  view   // by the last step
+	filter selection
+	at     cursor // the client has been given all items up to here
+	seen   view   // by the last step
 }
 
 func (s server) openStream(r *http.Request) (*stream, error) {
@@ -32,7 +36,7 @@ func (s server) openStream(r *http.Request) (*stream, error) {
 		return nil, err
 	}
 	opened := &stream{server: s, at: s.index.endOf(stm.Peek(r.Context(), s.index.cfg.Finalized))}
-	if opened.terms, err = s.index.termsOf(filter); err != nil {
+	if opened.filter, err = s.index.selectionOf(filter); err != nil {
 		return nil, err
 	}
 	// A browser that reconnects repeats the first URL, and names its real position in the header.
@@ -42,8 +46,8 @@ func (s server) openStream(r *http.Request) (*stream, error) {
 	return opened, err
 }
 
-// serveStream sends server-sent events until the client or the node is gone. After an error it just ends,
-// because the client then reconnects, and gets that error with its status.
+// serveStream sends server-sent events until the client or the node is gone, or the cursor stands still.
+// After an error it just ends, because the client then reconnects, and gets that error with its status.
 func (s server) serveStream(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	client, err := s.openStream(r)
@@ -58,15 +62,20 @@ func (s server) serveStream(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Accel-Buffering", "no") // or nginx holds events back until its buffer is full
+	w.Header().Set("Connection", "close")     // or a balancer of connections sends the next request here again
 	out := http.NewResponseController(w)
-	for err == nil {
+	for moved := env.Now(ctx); err == nil && env.Since(ctx, moved) < stillMax; {
 		// An ID without data moves the client past blocks without a match, which the node may soon prune.
 		events = fmt.Appendf(events, "id: %v\n\n", client.at)
 		_ = out.SetWriteDeadline(env.Now(ctx).Add(writeMax)) // a writer without deadlines needs none
 		if _, err := w.Write(events); err != nil || out.Flush() != nil {
 			return
 		}
+		sent := client.at
 		events, err = client.awaitEvents(ctx, env.Now(ctx).Add(heartbeat))
+		if client.at != sent {
+			moved = env.Now(ctx)
+		}
 	}
 }
 
@@ -91,13 +100,17 @@ func (s *stream) advance(ctx context.Context) (events []byte, _ error) {
 	err := s.turns.take(ctx, func() (err error) {
 		var read step
 		s.seen, err = s.index.reading(ctx, func(v view) (err error) {
-			read, err = s.index.stepAfter(ctx, v, s.terms, s.at)
+			read, err = s.index.stepAfter(ctx, v, s.filter, s.at)
 			return err
 		})
 		if err != nil {
 			return err
 		}
 		for _, item := range read.items {
+			if s.filter.showsOnlyHeight(item) {
+				events = fmt.Appendf(events, "id: %s\ntruncated: %d\n\n", item.Cursor, item.Height)
+				continue
+			}
 			encoded, err := json.Marshal(item)
 			if err != nil {
 				return err

@@ -83,7 +83,8 @@ func itemsOf(release *app.App, blocks []api.Block, value string) (items []api.Hi
 		for _, event := range item.Receipt.Events {
 			parties = append(parties, event.Values...)
 		}
-		if value == "" || value == item.From || slices.Contains(parties, value) {
+		marksLostEvents := item.Tx == chain.Hash{} && item.Receipt.Events[0].Kind == "truncated"
+		if value == "" || marksLostEvents || value == item.From || slices.Contains(parties, value) {
 			items = append(items, item)
 		}
 	}
