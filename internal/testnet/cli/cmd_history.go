@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,6 +22,7 @@ type historyOptions struct {
 	filter        api.HistoryFilter
 	before, after string
 	follow, json  bool
+	progress      bool
 }
 
 func newHistory(p *program) *cobra.Command {
@@ -37,6 +37,7 @@ func newHistory(p *program) *cobra.Command {
 	f.StringVar(&o.before, "before", "", "list the page before this `cursor` (default: the newest page)")
 	f.BoolVar(&o.follow, "follow", false, "print each new item, until Ctrl-C")
 	f.StringVar(&o.after, "after", "", "with --follow: begin after this `cursor`, or with the first block for 0 (default: now)")
+	f.BoolVar(&o.progress, "progress", false, "with --follow: also print the newest cursor while no item matches")
 	cmd.Args = func(_ *cobra.Command, args []string) error {
 		switch {
 		case len(args) > 1:
@@ -47,6 +48,8 @@ func newHistory(p *program) *cobra.Command {
 			return errors.New("--kind or --value is empty, which would list everything: leave the flag out for that")
 		case o.follow && o.before != "", !o.follow && o.after != "":
 			return errors.New("--before is for a page, and --after for --follow")
+		case o.progress && !o.follow:
+			return errors.New("--progress is for --follow")
 		}
 		return nil
 	}
@@ -67,12 +70,14 @@ func (o historyOptions) run(ctx context.Context, p *program, n *api.Client, acco
 		format = new(newValueFormat(ctx, p.app, n, o.home))
 	}
 	if o.follow {
-		return o.printStream(ctx, p.stdout, n, format)
+		return o.printStream(ctx, p, n, format)
 	}
 	page, err := n.History(ctx, o.filter, o.before)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	o.explainEmpty(p, page)
+	switch {
 	case o.json:
 		return json.NewEncoder(p.stdout).Encode(page)
 	case format != nil:
@@ -91,7 +96,7 @@ func (o historyOptions) run(ctx context.Context, p *program, n *api.Client, acco
 
 // address returns the address of an account that is given by its address or by the name of its key.
 func (o historyOptions) address(ctx context.Context, p *program, n *api.Client, account string) (string, error) {
-	if address, err := p.app.ParseAddress(account); err == nil || p.app.MeantAsChecksumAddress(account) {
+	if address, err := p.app.CanonicalValue(account); err != nil || p.app.CheckAddress(address) == nil {
 		return address, err
 	}
 	w := folder.OpenWallet(p.app, cmp.Or(o.home, p.app.Network()))
@@ -103,30 +108,75 @@ func (o historyOptions) address(ctx context.Context, p *program, n *api.Client, 
 	return address, err
 }
 
-func (o historyOptions) printStream(ctx context.Context, w io.Writer, n *api.Client, format *valueFormat) error {
+// explainEmpty says what a filter may have meant, if the newest page shows that it finds nothing.
+func (o historyOptions) explainEmpty(p *program, page api.HistoryPage) {
+	if len(page.Items) > 0 || o.before != "" {
+		return
+	}
+	if kind := o.filter.Kind; kind != "" {
+		if _, isAction := p.app.Action(kind); isAction {
+			p.warn("found no event of kind %q: that is an action, and --kind takes the kind of an event, which history lists without --kind", kind)
+		} else {
+			p.warn("found no event of kind %q with this filter: history lists the kinds without --kind", kind)
+		}
+	}
+	value := o.filter.Value
+	if address, _ := p.app.CanonicalValue(value); value == "" || p.app.CheckAddress(address) == nil {
+		return
+	}
+	if _, err := folder.OpenWallet(p.app, cmp.Or(o.home, p.app.Network())).Address(value); err == nil {
+		p.warn("found no item with the text %q: for the account of that key, give its name without --value", value)
+	} else {
+		p.warn("found no item with the text %q: --value must be a whole value of an event, or an address", value)
+	}
+}
+
+func (o historyOptions) printStream(ctx context.Context, p *program, n *api.Client, format *valueFormat) error {
 	if _, err := n.Status(ctx); err != nil { // a wrong --node fails at once
 		return err
 	}
-	for item, err := range payment.FollowHistory(ctx, n, o.filter, o.after, 0) {
-		switch {
-		case ctx.Err() != nil:
+	if page, err := n.History(ctx, o.filter, ""); err == nil { // the stream retries or reports any failure
+		o.explainEmpty(p, page)
+	}
+	for event, err := range payment.FollowHistory(ctx, n, o.filter, o.after, 0) {
+		if ctx.Err() != nil {
 			return nil // Ctrl-C is the usual end
-		case err != nil:
-		case o.json:
-			err = json.NewEncoder(w).Encode(item)
-		case format != nil:
-			page := new(display.Page)
-			format.addHistoryItem(page, item)
-			err = page.Print(w)
-			fmt.Fprintln(w)
-		default:
-			_, err = fmt.Fprintln(w, historyLine(item))
+		}
+		if err == nil {
+			err = o.printEvent(p, event, format)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (o historyOptions) printEvent(p *program, event api.HistoryEvent, format *valueFormat) (err error) {
+	if event.Truncated {
+		p.warn("%s", truncatedNote(event.Height()))
+	}
+	switch w := p.stdout; {
+	case event.Item == nil && !o.progress:
+	case event.Item == nil && o.json:
+		err = json.NewEncoder(w).Encode(map[string]string{"cursor": event.Cursor})
+	case event.Item == nil:
+		_, err = fmt.Fprintln(w, api.Printable(event.Cursor))
+	case o.json:
+		err = json.NewEncoder(w).Encode(event.Item)
+	case format != nil:
+		page := new(display.Page)
+		format.addHistoryItem(page, *event.Item)
+		err = page.Print(w)
+		fmt.Fprintln(w)
+	default:
+		_, err = fmt.Fprintln(w, historyLine(*event.Item))
+	}
+	return err
+}
+
+func truncatedNote(height uint64) string {
+	return fmt.Sprintf("block %d has lost events, which may have had this kind", height)
 }
 
 // historyLine returns an item as one printable line.
@@ -139,14 +189,17 @@ func historyLine(item api.HistoryItem) string {
 }
 
 // historyNotes says what a page leaves out.
-func historyNotes(page api.HistoryPage) []string {
+func historyNotes(page api.HistoryPage) (notes []string) {
+	for _, height := range page.Truncated {
+		notes = append(notes, truncatedNote(height))
+	}
 	switch {
 	case page.Next != "":
-		return []string{"for older items, add --before " + api.Printable(page.Next)}
+		notes = append(notes, "for older items, add --before "+api.Printable(page.Next))
 	case page.Since > 0:
-		return []string{fmt.Sprintf("the node lacks the blocks up to %d, so older items may be missing", page.Since)}
+		notes = append(notes, fmt.Sprintf("the node lacks the blocks up to %d, so older items may be missing", page.Since))
 	}
-	return nil
+	return notes
 }
 
 func (f valueFormat) historyPage(listed api.HistoryPage) *display.Page {

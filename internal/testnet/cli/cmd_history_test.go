@@ -32,6 +32,19 @@ func TestUpKeepsAHistoryThatTheCommandListsAndFollows(t *testing.T) {
 		require.Regexp(t, `^\S+ block \d+ tx [0-9a-f]{64} send from \w+ succeeded\n$`, ask("history alice"))
 		require.Equal(t, ask("history alice"), ask("history bob"))
 		require.Empty(t, ask("history carol"))
+		payer := strings.Fields(ask("history alice"))[7]
+		for _, spelling := range []string{strings.ToUpper(payer), "0x" + payer} {
+			require.Equal(t, ask("history alice"), ask("history --value "+spelling))
+			require.Equal(t, ask("history alice"), ask("history "+spelling))
+		}
+		for filter, hint := range map[string]string{
+			"--value=bob": "give its name without --value", "--value=bo": "a whole value",
+			"--kind=send": "that is an action", "--kind=sent": "lists the kinds",
+		} {
+			_, stdout, stderr := command(t.Context(), "history", filter, "--home", dir, "--node", url)
+			require.Empty(t, stdout)
+			require.Contains(t, stderr, hint)
+		}
 		var page api.HistoryPage
 		require.NoError(t, json.Unmarshal([]byte(ask("history bob --json")), &page))
 		require.Empty(t, ask("history bob --before "+page.Items[0].Cursor))
@@ -59,6 +72,7 @@ func TestHistoryRefusesWhatWouldListSomethingElse(t *testing.T) {
 		"either an account or --value": {"alice", "--value", "x"},
 		"would list everything":        {"--value", ""},
 		"--after for --follow":         {"--after", "0"},
+		"--progress is for --follow":   {"--progress"},
 		"--before is for a page":       {"--follow", "--before", "0"},
 		"--value finds any other text": {"nobody", "--home", t.TempDir()},
 		"connection refused":           {"--follow"},
@@ -67,6 +81,16 @@ func TestHistoryRefusesWhatWouldListSomethingElse(t *testing.T) {
 		require.Equal(t, 1, status, want)
 		require.Empty(t, stdout)
 		require.Contains(t, stderr, want)
+	}
+}
+
+func TestHistoryPrintsProgressOnlyOnRequestAndAlwaysWarnsOfLostEvents(t *testing.T) {
+	for want, o := range map[string]historyOptions{"": {}, "7.0\n": {progress: true}, `{"cursor":"7.0"}` + "\n": {progress: true, json: true}} {
+		var stdout, stderr strings.Builder
+		p := &program{app: cointest.App(), stdout: &stdout, stderr: &stderr}
+		require.NoError(t, o.printEvent(p, api.HistoryEvent{Cursor: "7.0", Truncated: true}, nil))
+		require.Equal(t, want, stdout.String())
+		require.Contains(t, stderr.String(), "block 7 has lost events")
 	}
 }
 

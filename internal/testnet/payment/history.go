@@ -20,10 +20,10 @@ func HistoryPage(ctx context.Context, node *api.Client, f api.HistoryFilter, bef
 	return page, err
 }
 
-// FollowHistory yields each item after a cursor once, over as many connections as that takes. For "" it
-// begins at the node's last final block. It ends with the loop or with one error.
-func FollowHistory(ctx context.Context, node *api.Client, f api.HistoryFilter, after string, retryFor time.Duration) iter.Seq2[api.HistoryItem, error] {
-	return func(yield func(api.HistoryItem, error) bool) {
+// FollowHistory yields each event that moves a cursor, and so each item once, over as many connections as that
+// takes. For "" it begins at the node's last final block. It ends with the loop or with one error.
+func FollowHistory(ctx context.Context, node *api.Client, f api.HistoryFilter, after string, retryFor time.Duration) iter.Seq2[api.HistoryEvent, error] {
+	return func(yield func(api.HistoryEvent, error) bool) {
 		cursor := after
 		err := Retry(ctx, retryFor, func() error {
 			answered := false
@@ -35,15 +35,16 @@ func FollowHistory(ctx context.Context, node *api.Client, f api.HistoryFilter, a
 					break
 				}
 				answered = true
+				moved := event.Cursor != cursor
 				cursor = event.Cursor
-				if event.Item != nil && !yield(*event.Item, nil) {
+				if moved && !yield(event, nil) {
 					return nil
 				}
 			}
 			return errWaiting // the time for retries begins with the next connection
 		})
 		if err != nil {
-			yield(api.HistoryItem{}, err)
+			yield(api.HistoryEvent{}, err)
 		}
 	}
 }
