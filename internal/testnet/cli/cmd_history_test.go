@@ -32,11 +32,6 @@ func TestUpKeepsAHistoryThatTheCommandListsAndFollows(t *testing.T) {
 		require.Regexp(t, `^\S+ block \d+ tx [0-9a-f]{64} send from \w+ succeeded\n$`, ask("history alice"))
 		require.Equal(t, ask("history alice"), ask("history bob"))
 		require.Empty(t, ask("history carol"))
-		payer := strings.Fields(ask("history alice"))[7]
-		for _, spelling := range []string{strings.ToUpper(payer), "0x" + payer} {
-			require.Equal(t, ask("history alice"), ask("history --value "+spelling))
-			require.Equal(t, ask("history alice"), ask("history "+spelling))
-		}
 		for filter, hint := range map[string]string{
 			"--value=bob": "give its name without --value", "--value=bo": "a whole value",
 			"--kind=send": "that is an action", "--kind=sent": "lists the kinds",

@@ -65,7 +65,7 @@ func (p *program) examples() map[string][]string {
 		"chain":      {"chain --from 1 --limit 5"},
 		"block":      {"block latest", "block 12", "block 3fa91c07 --json"},
 		"query":      {"query KEY --height 12"},
-		"history":    {"history alice", "history --kind transfer --follow"},
+		"history":    {"history alice", "history alice --follow"},
 		"validators": {"validators --json"},
 		"light":      {"light alice", "light --height 12"},
 		"keys":       {"keys new dora", "keys show alice --node 7700"},

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/store"
 )
@@ -52,8 +53,8 @@ func hiddenPayment(labels int) Entry {
 }
 
 // settle lets the index finish its work in the background. It needs virtual time.
-func settle() {
-	time.Sleep(time.Minute)
+func (s *site) settle() {
+	require.NoError(s, env.Sleep(s.Context(), time.Minute))
 	synctest.Wait()
 }
 
@@ -75,7 +76,7 @@ func TestIndexOfTheReleaseGivesThePagesOfANewOne(t *testing.T) {
 				old.addAsReleased(entries...)
 				if i == 0 && crashAt%2 == 0 { // the operator tries the new release, and goes back
 					old.start()
-					settle()
+					old.settle()
 					old.stop()
 				}
 			}
@@ -84,21 +85,21 @@ func TestIndexOfTheReleaseGivesThePagesOfANewOne(t *testing.T) {
 			}
 			old.store.failFrom.Store(int64(old.store.batches.Load(t.Context()) + crashAt))
 			old.start()
-			settle()
+			old.settle()
 			crashed = old.index.view.Load(t.Context()).closed != ""
 			old.store.failFrom.Store(0)
 			old.start()
-			settle()
+			old.settle()
 			for _, f := range filters {
 				require.Equal(t, fresh.pages(f), old.pages(f), "crash at %d, %+v", crashAt, f)
 			}
 
 			old.store.reads.Store(0)
 			old.start()
-			settle()
+			old.settle()
 			require.Less(t, old.store.reads.Load(), int64(10), "the repair runs once")
 			old.pruneTo(len(blocks))
-			settle()
+			old.settle()
 			require.Empty(t, old.keys())
 		})
 	}
@@ -119,7 +120,7 @@ func TestIndexServesAndGrowsDuringItsRepair(t *testing.T) {
 		synctest.Wait()
 		during := namesOf(s.pages(api.HistoryFilter{Value: "alice"}))
 		close(held)
-		settle()
+		s.settle()
 		require.Equal(t, []string{"old", "new"}, during)
 		require.Equal(t, []string{"old"}, namesOf(s.pages(api.HistoryFilter{Value: "slow"})))
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 )
 
@@ -21,8 +22,7 @@ func TestStreamEndsOnlyOnceItsCursorStandsStill(t *testing.T) {
 		var producer sync.WaitGroup
 		defer producer.Wait()
 		producer.Go(func() {
-			for time.Since(start) < growing {
-				time.Sleep(stillMax / 2)
+			for time.Since(start) < growing && env.Sleep(t.Context(), stillMax/2) == nil {
 				s.add()
 			}
 		})
