@@ -1,6 +1,7 @@
 // Checks history and follow against a node that is a script of answers.
 
 import assert from "node:assert/strict";
+import { mock } from "node:test";
 import { connect } from "@synodkit/client";
 
 const event = (cursor, value) => `id: ${cursor}\ndata: ${JSON.stringify({ cursor, receipt: { events: [{ kind: "k", values: [value] }] } })}\n\n`;
@@ -54,4 +55,65 @@ async function scripted(...answers) {
   await items.next();
   stop.abort();
   await assert.rejects(items.next(), { name: "AbortError" });
+}
+
+{
+  const answers = () => [new Response(`id: 5.end\n\nid: 6.0\ntruncated: 6\n\n${event("6.1", "x")}id: 6.1\n\nid: 9.end\n\n`), refusal(410, "pruned")];
+  const steps = [];
+  await assert.rejects(async () => {
+    const { client } = await scripted(...answers());
+    for await (const { cursor, height, item, truncated } of client.followProgress({ kind: "k", after: "5.end" })) {
+      steps.push([cursor, height, Boolean(item), truncated]);
+    }
+  }, { code: "gap" });
+  assert.deepEqual(steps, [["6.0", 6, false, true], ["6.1", 6, true, false], ["9.end", 9, false, false]]);
+
+  const warn = mock.method(console, "warn", () => {});
+  const { client } = await scripted(...answers());
+  assert.equal((await client.follow({ kind: "k" }).next()).value.cursor, "6.1");
+  assert.match(warn.mock.calls[0].arguments[0], /block 6 has lost events/);
+}
+
+// The ends of streams on a quiet chain use up no retries.
+{
+  const answers = [Response.json({ actions: [] }), new Response("id: a\n\n"), new Response("id: a\n\n"), new Response(event("b", "1"))];
+  const client = await connect("http://127.0.0.1:1", { fetch: async () => answers.shift(), poll: 1, timeout: 0 });
+  assert.equal((await client.follow().next()).value.cursor, "b");
+}
+
+// In a browser a stream gives up its connection, and a hidden tab opens no other.
+{
+  globalThis.location = {};
+  globalThis.document = Object.assign(new EventTarget(), { hidden: true });
+  mock.timers.enable({ apis: ["setTimeout"] });
+  const open = new Set(), asked = [];
+  async function fetch(url, { signal }) {
+    if (url.endsWith("/ledger")) return Response.json({ actions: [] });
+    asked.push(new URL(url).search);
+    open.add(signal);
+    return new Response(new ReadableStream({ start(stream) {
+      stream.enqueue(new TextEncoder().encode(asked.length === 1 ? "id: a\n\n" : event("b", "1")));
+      signal.onabort = () => {
+        open.delete(signal);
+        stream.error(signal.reason);
+      };
+    } }));
+  }
+  async function pass(milliseconds) {
+    for (let passed = 0; passed < milliseconds; passed += 100) {
+      await new Promise(setImmediate);
+      mock.timers.tick(100);
+    }
+  }
+  const first = (await connect("http://127.0.0.1:1", { fetch })).follow().next();
+  await pass(1000);
+  assert.equal(open.size, 1);
+  await pass(2000);
+  assert.equal(open.size, 0);
+  await pass(60_000);
+  assert.deepEqual(asked, [""]);
+  document.hidden = false;
+  document.dispatchEvent(new Event("visibilitychange"));
+  assert.equal((await first).value.cursor, "b");
+  assert.deepEqual(asked, ["", "?after=a"]);
 }

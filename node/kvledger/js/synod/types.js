@@ -33,7 +33,8 @@
 /**
  * @typedef {{kind?: string, value?: string}} HistoryFilter The kind of any event, and the sender or any value of any event.
  * @typedef {{cursor: string, height: number, time: string, tx?: string, action?: string, from?: string, receipt: Receipt}} HistoryItem
- * @typedef {{items: HistoryItem[], next?: string, since: number, height: number, latest: string}} HistoryPage
+ * @typedef {{items: HistoryItem[], next?: string, since: number, height: number, latest: string, truncated?: number[]}} HistoryPage
+ * @typedef {{cursor: string, height: number, item?: HistoryItem, truncated: boolean}} HistoryProgress
  */
 
 export {};
