@@ -22,7 +22,7 @@ const client = await connect(url, { poll: 20, fetch: withoutDryRun });
 const send = (key, action, To, Amount) => client.send(key, action, { To, Amount: BigInt(Amount) });
 const newState = () => ({ accounts: new Map([customer, winner, owner, heir].map(({ address }) => [address, { spent: 0n, received: 0n }])) });
 
-/** Returns the sums of the deposits up to a height, by address. With restarts, the watcher begins anew after each block. */
+/** Returns the sums of the deposits up to a height, by address. With restarts, the watcher begins anew after each of its steps. */
 async function credit(client, state, height, restarts = false) {
   const credited = {};
   while ((state.last?.height ?? 0) < height) {
@@ -81,7 +81,7 @@ async function first() {
     return Response.json({ error: "the state is not retained" }, { status: 404 });
   } });
   assert.deepEqual(await credit(pruned, newState(), height), want, "at a node without the earlier states");
-  assert.equal(refusals, height - 1);
+  assert.ok(refusals > 0);
 
   const old = await connect(url, { fetch: (url, options) => fetch(url.replace(/\?height=.*/, ""), options) });
   await assert.rejects(credit(old, newState(), height), /too old/);
@@ -90,10 +90,13 @@ async function first() {
   for (const [listed, changed] of [['"amount":300', '"tokens":300'], ['"amount":300', '"amount":"3.00"'], ['"to":', '"payee":']]) {
     const other = await connect(url, { fetch: async (url, options) => {
       const answer = await fetch(url, options);
+      if (!url.includes("/chain?")) return answer;
       return new Response((await answer.text()).replaceAll(listed, changed), { status: answer.status });
     } });
     await assert.rejects(credit(other, newState(), height), /whose cost is unknown/, changed);
   }
+
+  await assert.rejects(credit(client, { ...newState(), last: { height: 1, hash: "00" } }, height), /lacks the cursor/);
 
   // The export is of this height, so the following blocks are lost.
   writeFileSync(file, serialize(state));

@@ -1,22 +1,27 @@
-// Yields the new deposits after each final block, and updates state:
+// Yields the new deposits up to a final block, again and again, and updates state:
 //   accounts  maps each customer's address, in lower-case hexadecimal, to {spent, received}, which begin as 0n.
-//   last      has the height, hash and time of the last block, if there is one.
+//   last      has the height and the cursor of that block, if there is one.
 export async function* watchDeposits(client, state) {
   const { accounts, last } = state;
-  const unread = new Set(accounts.keys()); // A balance from the genesis has no event.
-  for await (const block of client.blocks((last?.height ?? 0) + 1, { prev: last?.hash, prevTime: last?.time })) {
-    for (const tx of block.transfers) {
-      if (accounts.has(tx.from)) accounts.get(tx.from).spent += cost(tx);
+  if (last && !last.cursor) throw new Error(`state.last lacks the cursor of block ${last.height}`);
+  const unread = new Set(accounts.keys()); // A balance from the genesis has no item.
+
+  async function note(item) {
+    if (accounts.has(item.from)) {
+      accounts.get(item.from).spent += await cost(client, item);
+      unread.add(item.from);
     }
-    const events = [...block.events, ...block.transfers.flatMap((tx) => tx.tx_receipt.events ?? [])];
-    for (const { kind, values = [] } of events) {
+    for (const { kind, values = [] } of item.receipt.events ?? []) {
       for (const address of kind === "truncated" ? accounts.keys() : values) {
         if (accounts.has(address)) unread.add(address);
       }
     }
+  }
+
+  async function credit({ height, cursor }) {
     const deposits = [];
     for (const address of unread) {
-      const balance = await client.at(block.height).balance(address).catch((error) => {
+      const balance = await client.at(height).balance(address).catch((error) => {
         if (error.code !== "refused") throw error;
         console.warn(`deposits are delayed: ${error.message}`);
       });
@@ -28,12 +33,25 @@ export async function* watchDeposits(client, state) {
       account.received += amount;
       unread.delete(address);
     }
-    state.last = { height: block.height, hash: block.hash, time: block.time };
-    yield deposits;
+    state.last = { height, cursor };
+    return deposits;
+  }
+
+  // A balance is that of a whole block, so an item waits until the stream has left its block.
+  let waiting;
+  for await (const next of client.followProgress({ after: last?.cursor ?? "0" })) {
+    if (waiting && next.height > waiting.height) yield await credit(waiting);
+    waiting = next.item;
+    if (next.item) await note(next.item);
+    else if (next.height > 0) yield await credit(next);
   }
 }
 
-function cost(tx) {
+// Reads what a transaction has cost from its block, since its events may say anything.
+async function cost(client, item) {
+  const { value: block } = await client.blocks(item.height).next();
+  const tx = block.transfers.find(({ hash }) => hash === item.tx);
+  if (!tx) throw new Error(`block ${item.height} lacks ${item.tx}, so the node has another chain`);
   if (tx.tx_receipt.failure) return tx.fee;
   const known = tx.action === "send" && tx.to !== undefined && typeof tx.amount === "bigint";
   if (!known) throw new Error(`${tx.from} has signed ${tx.action} as ${tx.hash}, whose cost is unknown`);
