@@ -93,6 +93,21 @@ async function trial(seed) {
   return network.met;
 }
 
+// A sweep of many addresses reads its block once.
+{
+  const network = new Network(() => 1);
+  network.calm = true;
+  network.grow();
+  network.tip.transfers = customers.map((from) => ({ hash: from, action: "send", from, to: from, amount: 1, fee: 0, tx_receipt: {} }));
+  let reads = 0;
+  const client = await connect("http://127.0.0.1", { fetch(url) {
+    if (url.includes("/chain?")) reads++;
+    return network.fetch(url);
+  } });
+  for await (const _ of watchDeposits(client, new Exchange(network).records[0].state)) break;
+  assert.equal(reads, 1);
+}
+
 let met = new Set();
 for (let seed = 0; seed < Number(process.argv[2] ?? 50); seed++) {
   met = met.union(await trial(seed).catch((cause) => {

@@ -5,10 +5,12 @@ export async function* watchDeposits(client, state) {
   const { accounts, last } = state;
   if (last && !last.cursor) throw new Error(`state.last lacks the cursor of block ${last.height}`);
   const unread = new Set(accounts.keys()); // A balance from the genesis has no item.
+  let block; // It is read once, although it may have thousands of your transactions.
 
   async function note(item) {
     if (accounts.has(item.from)) {
-      accounts.get(item.from).spent += await cost(client, item);
+      if (block?.height !== item.height) block = (await client.blocks(item.height).next()).value;
+      accounts.get(item.from).spent += cost(block, item);
       unread.add(item.from);
     }
     for (const { kind, values = [] } of item.receipt.events ?? []) {
@@ -48,8 +50,7 @@ export async function* watchDeposits(client, state) {
 }
 
 // Reads what a transaction has cost from its block, since its events may say anything.
-async function cost(client, item) {
-  const { value: block } = await client.blocks(item.height).next();
+function cost(block, item) {
   const tx = block.transfers.find(({ hash }) => hash === item.tx);
   if (!tx) throw new Error(`block ${item.height} lacks ${item.tx}, so the node has another chain`);
   if (tx.tx_receipt.failure) return tx.fee;
