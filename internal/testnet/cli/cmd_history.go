@@ -110,7 +110,7 @@ func (o historyOptions) address(ctx context.Context, p *program, n *api.Client, 
 
 // explainEmpty says what a filter may have meant, if the newest page shows that it finds nothing.
 func (o historyOptions) explainEmpty(p *program, page api.HistoryPage) {
-	if len(page.Items) > 0 || o.before != "" {
+	if len(page.Items) > 0 || page.Next != "" || o.before != "" { // an empty page may still lead to older items
 		return
 	}
 	if kind := o.filter.Kind; kind != "" {

@@ -89,6 +89,16 @@ func TestHistoryPrintsProgressOnlyOnRequestAndAlwaysWarnsOfLostEvents(t *testing
 	}
 }
 
+func TestHistoryDoubtsNoFilterWhileOlderPagesRemain(t *testing.T) {
+	var stderr strings.Builder
+	p := &program{app: cointest.App(), stderr: &stderr}
+	o := historyOptions{filter: api.HistoryFilter{Kind: "claim"}}
+	o.explainEmpty(p, api.HistoryPage{Next: "7.0"})
+	require.Empty(t, stderr.String())
+	o.explainEmpty(p, api.HistoryPage{})
+	require.Contains(t, stderr.String(), "found no event")
+}
+
 func TestHistoryPrintsNoControlCharacters(t *testing.T) {
 	const text = "\x1b[2J\nforged"
 	item := api.HistoryItem{Cursor: text, Action: text, From: text, Receipt: api.Result{
