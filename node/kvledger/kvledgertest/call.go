@@ -9,14 +9,15 @@ import (
 )
 
 // Call returns what a node answers for one of App.Views after the chain's last block. It also verifies
-// the answer as a light client does, and fails the test if the results differ.
+// the answer as a light client does, and fails the test if the results differ. It then repeats the call
+// with larger numbers, as [Chain.CheckNumbers] does.
 func Call[T, Q, A any](c *Chain[T], view kvledger.View[Q, A], args Q) (answer A, err error) {
 	c.t.Helper()
-	err = c.call(c.app.Spec(), string(view), &args, &answer)
+	err = c.call(c.app.Spec(), string(view), &args, &answer, c.app.Budget)
 	return answer, err
 }
 
-func (b *blocks) call(l spec.Ledger[kvledger.State, kvledger.Tx], view string, args, answer any) error {
+func (b *blocks) call(l spec.Ledger[kvledger.State, kvledger.Tx], view string, args, answer any, budget uint32) error {
 	b.t.Helper()
 	query, err := valuecodec.ViewQuery(view, args)
 	if err != nil {
@@ -29,6 +30,9 @@ func (b *blocks) call(l spec.Ledger[kvledger.State, kvledger.Tx], view string, a
 	if b.tip.BlockNo > 0 { // a proof needs a block
 		b.must("verifying view "+view, b.verifyQuery(l, query, direct))
 	}
+	copied, err := copyOf(args)
+	b.must("copying the arguments", err)
+	b.must("view "+view, b.checkViewNumbers(l, view, copied, budget))
 	return valuecodec.UnmarshalHex(direct, answer)
 }
 
