@@ -8,7 +8,7 @@ const appRequestsMax = 64
 
 // serveApp gives all methods below a prefix to a program's own handler, which sees the paths without it.
 // The description of the interface leaves them out, since only the program knows them.
-func serveApp(mux *http.ServeMux, prefix string, h http.Handler) {
-	limited := newLimit(appRequestsMax).guard(http.StripPrefix(prefix, h).ServeHTTP)
+func (h *handler) serveApp(mux *http.ServeMux, prefix string, routes http.Handler) {
+	limited := newLimit(appRequestsMax, &h.usage.refused.requests).guard(http.StripPrefix(prefix, routes).ServeHTTP)
 	mux.Handle(prefix+"/", http.MaxBytesHandler(limited, SignedBytesMax))
 }

@@ -55,10 +55,11 @@ func (h *handler) batchRoute() Route {
 		if err != nil {
 			return out, err
 		}
-		if err := h.requests.enter(r.Context()); err != nil {
+		leave, err := h.requests.enter(r)
+		if err != nil {
 			return out, err
 		}
-		defer release(r.Context(), h.requests.free)
+		defer leave()
 		out.Results = make([]BatchResult, len(txs))
 		raws, results := make([][]byte, 0, len(txs)), make([]*BatchResult, 0, len(txs))
 		for i, tx := range txs {

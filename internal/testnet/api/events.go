@@ -15,11 +15,17 @@ const (
 	heartbeat     = 5 * time.Second // of an idle stream, so that proxies keep it open
 	eventWriteMax = 10 * time.Second
 	eventPause    = 20 * time.Millisecond // between two events: changes that come faster share one
+
+	// promptClients is how many clients get events at that pace. With more, each pauses for longer, so
+	// that a busy node does no more work for them all.
+	promptClients = 64
 )
 
 // events writes the node's status at once and after each change, until the client or the node is gone. The limit on writing
 // the whole answer is replaced by one on each event.
 func (h *handler) events(w http.ResponseWriter, r *http.Request) {
+	h.eventClients.Add(1)
+	defer h.eventClients.Add(-1)
 	out := http.NewResponseController(w)
 	w.Header().Set("Content-Type", eventsType)
 	w.Header().Set("Cache-Control", "no-store")
@@ -43,7 +49,8 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) {
 		if _, err := w.Write(text); err != nil || out.Flush() != nil {
 			return
 		}
-		if env.Sleep(r.Context(), eventPause) != nil {
+		pause := eventPause * time.Duration(max(promptClients, h.eventClients.Load())) / promptClients
+		if env.Sleep(r.Context(), pause) != nil {
 			return
 		}
 	}

@@ -7,12 +7,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/synodkit/synod/stm"
 )
 
 // TestEvents: the first event is the present, then each change comes, and the newest is never missed.
@@ -106,7 +105,7 @@ func (s *stuck) Write(p []byte) (int, error) {
 // TestStuckSubscriber: each event has a deadline of its own; who does not read by then is dropped, and the place is free again.
 func TestStuckSubscriber(t *testing.T) {
 	f := newFake()
-	h := &handler{node: f, subscribers: newLimit(1)}
+	h := &handler{node: f, subscribers: newLimit(1, new(atomic.Uint64))}
 	w := &stuck{ResponseWriter: httptest.NewRecorder()}
 	before := time.Now()
 	changing, stop := context.WithCancel(t.Context())
@@ -123,14 +122,7 @@ func TestStuckSubscriber(t *testing.T) {
 		require.False(t, at.Before(before.Add(eventWriteMax)))
 	}
 	require.True(t, w.deadline[1].After(w.deadline[0]))
-	require.Equal(t, 1, free(t, h.subscribers))
-}
-
-// free is how many more requests a limit takes.
-func free(t *testing.T, l limit) int {
-	n, err := stm.Query(t.Context(), l.free.Free)
-	require.NoError(t, err)
-	return n
+	require.Zero(t, h.subscribers.taken)
 }
 
 func TestIdleStreamHasHeartbeats(t *testing.T) {

@@ -74,7 +74,7 @@ func TestSubscribersBounded(t *testing.T) {
 	var refused *StatusError
 	require.ErrorAs(t, next(), &refused)
 	require.Equal(t, http.StatusServiceUnavailable, refused.Status)
-	require.Contains(t, refused.Reason, "64 such requests are under way already")
+	require.Contains(t, refused.Reason, "1024 such requests are under way already")
 	_, err := c.Status(t.Context())
 	require.NoError(t, err, "others are served")
 

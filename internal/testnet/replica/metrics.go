@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/internal/logqueue"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/history"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/store/pebble"
@@ -41,6 +42,37 @@ func (m metrics) watchVersion(newest *uint32) {
 	}
 	opts := prometheus.GaugeOpts{Name: "newest_app_version", Help: "Highest version of the ledger that the program has."}
 	m.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 { return float64(*newest) }))
+}
+
+// portFigures are the sums over a node's ports.
+type portFigures struct {
+	Streams int               `metric:"http_streams" help:"Clients that follow /events or /history."`
+	Refused map[string]uint64 `metric:"http_refused_total" help:"Requests that got status 503 because too many of their kind were under way."`
+}
+
+// watchPorts shows how much of their limits the ports use.
+func (m metrics) watchPorts(ports []*port) {
+	promsink.Poll(m, func() (portFigures, error) {
+		sum := portFigures{Refused: map[string]uint64{}}
+		for _, p := range ports {
+			sum.Streams += p.usage.Streams()
+			for kind, count := range p.usage.Refused() {
+				sum.Refused[kind] += count
+			}
+		}
+		return sum, nil
+	})
+}
+
+type historyFigures struct {
+	Lag uint64 `metric:"history_lag_blocks" help:"Final blocks that the history has yet to add."`
+}
+
+// watchHistory shows the lag of a history. x is nil if the node keeps none.
+func (m metrics) watchHistory(x *history.Index) {
+	if x != nil {
+		promsink.Watch(m, func(tx *stm.Tx) historyFigures { return historyFigures{x.Lag(tx)} })
+	}
 }
 
 // watch shows the figures of a running node.

@@ -42,9 +42,6 @@ func (r *Replica) addPort(address string, anyPort, public bool) error {
 		return err
 	}
 	r.ports = append(r.ports, &port{Listener: l, public: public})
-	if r.cfg.Subscribers == 0 {
-		return nil
-	}
 	return l.fitSubscribers(r.cfg.Subscribers, servers)
 }
 
