@@ -10,11 +10,17 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
+// publicHeader makes a private port answer a request as a public port would. A server that passes on
+// its visitors' requests sets it, and is then safe before either port. It can only take rights away.
+const publicHeader = "Synod-Public"
+
 // port is one HTTP interface of a node. Each has its own connections and limits.
 type port struct {
 	*Listener
 	public bool
 	routes stm.Var[http.Handler] // nil until the node runs
+
+	visitors *port // answers the requests with publicHeader on the same Listener; nil on a public port
 }
 
 // listenHTTP opens Config.HTTP, and then Config.PublicHTTP if that is set.
@@ -41,7 +47,11 @@ func (r *Replica) addPort(address string, anyPort, public bool) error {
 	if err != nil {
 		return err
 	}
-	r.ports = append(r.ports, &port{Listener: l, public: public})
+	p := &port{Listener: l, public: public}
+	if !public {
+		p.visitors = &port{Listener: l, public: true}
+	}
+	r.ports = append(r.ports, p)
 	return l.fitSubscribers(r.cfg.Subscribers, servers)
 }
 
@@ -55,13 +65,31 @@ func (r *Replica) PublicURL() string {
 
 // serve begins to answer on a port.
 func (r *Replica) serve(p *port) {
-	var h http.Handler = http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) { r.serveHTTP(p, w, req) })
-	if p.public {
-		h = api.HideFailures(h)
-	} else {
-		h = api.AllowHosts(append([]string{r.cfg.HTTP}, r.cfg.Hosts...), h)
+	h := r.answer(p)
+	if !p.public {
+		h = api.AllowHosts(append([]string{r.cfg.HTTP}, r.cfg.Hosts...), divertVisitors(r.answer(p.visitors), h))
 	}
 	p.Serve(r.scope, api.AllowOrigins(r.cfg.CORS, h))
+}
+
+// answer returns the handler of a port, which also answers while the node starts.
+func (r *Replica) answer(p *port) http.Handler {
+	h := http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) { r.serveHTTP(p, w, req) })
+	if p.public {
+		return api.HideFailures(h)
+	}
+	return h
+}
+
+// divertVisitors gives the requests with publicHeader to visitors, and all others to operator.
+func divertVisitors(visitors, operator http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if req.Header.Get(publicHeader) != "" {
+			visitors.ServeHTTP(w, req)
+			return
+		}
+		operator.ServeHTTP(w, req)
+	})
 }
 
 // publiclyServed hides the node's failures where they are part of another answer, which

@@ -18,6 +18,9 @@ func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 // newSite returns the page's server, before a node that answers each request with what it has got.
 func newSite(t *testing.T) (site http.Handler, nodeHost string) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Synod-Public") == "" {
+			t.Error("the node would take this visitor for its operator")
+		}
 		user, password, _ := r.BasicAuth()
 		fmt.Fprintf(w, "%s:%s@%s%s accept=%s cookie=%s", user, password, r.Host, r.RequestURI, r.Header.Get("Accept"), r.Header.Get("Cookie"))
 	}))
