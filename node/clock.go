@@ -54,11 +54,8 @@ func (r clockReading) offset(now time.Time) time.Duration {
 // networkClock estimates the validators' time. It holds a reading only while the sessions with that
 // validator run.
 type networkClock struct {
-	cfg     *settings
-	alerts  *alerts
-	view    *chainView
-	links   *links
-	members *members
+	cfg  *settings
+	view *chainView
 
 	clocks    *stm.Var[map[sign.PublicKey]clockReading]
 	graceFrom *stm.Var[time.Time]    // see beginGrace
@@ -137,8 +134,16 @@ func medianOffset(epoch ledger.Epoch, witness uint64, self sign.PublicKey, readi
 	return 0
 }
 
+// clockReader reads the clocks of peers for a networkClock.
+type clockReader struct {
+	*networkClock
+	alerts  *alerts
+	links   *links
+	members *members
+}
+
 // watchClock reads a peer's clock while the peer is a validator.
-func (nc *networkClock) watchClock(ctx context.Context, peer p2p.PeerID) error {
+func (nc *clockReader) watchClock(ctx context.Context, peer p2p.PeerID) error {
 	key, err := stm.Query(ctx, func(tx *stm.Tx) sign.PublicKey {
 		key, ok := nc.members.keyOf(tx, peer)
 		tx.Check(ok)
@@ -171,7 +176,7 @@ func (nc *networkClock) watchClock(ctx context.Context, peer p2p.PeerID) error {
 }
 
 // readClock returns the smallest offset that explains the answer, so a delay is never taken for one.
-func (nc *networkClock) readClock(ctx context.Context, peer p2p.PeerID) (r clockReading, err error) {
+func (nc *clockReader) readClock(ctx context.Context, peer p2p.PeerID) (r clockReading, err error) {
 	err = nc.links.initiate(ctx, peer, clockProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
 		asker, sent := clockProtocol().Start(ctx, c), env.Now(ctx)
 		answer, err := asker.Ask(clockMessage{})

@@ -114,7 +114,7 @@ func TestNodeWarnsOfItsOwnClock(t *testing.T) {
 				return clockMessage{UnixMilli: env.Now(r.ctx).Add(time.Minute).UnixMilli()}
 			}))
 			r.prove(n, peer, member)
-			r.beside(func(ctx context.Context) error { return n.clock.watchClock(ctx, peer) })
+			r.beside(func(ctx context.Context) error { return n.clockReader.watchClock(ctx, peer) })
 			r.sleep(time.Second)
 		}
 		r.ErrorContains(r.reported(Disagreed), "this node's clock is off")

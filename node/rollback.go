@@ -51,7 +51,7 @@ func openStopped(ctx context.Context, cfg *settings) (*chainView, error) {
 	if _, err := StoredConsensus(cfg.Store, cfg.Genesis); err != nil { // checkIdentity would bind an empty store
 		return nil, err
 	}
-	if err := checkIdentity(ctx, cfg.Store, cfg.Genesis, cfg.Engine.Name); err != nil {
+	if err := checkIdentity(ctx, cfg.Store, cfg.Genesis, cfg.Engine); err != nil {
 		return nil, err
 	}
 	if l := cfg.extensions.Slashing; l != nil {

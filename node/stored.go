@@ -12,7 +12,7 @@ import (
 // checks a used store against them. Call it if you write keys of your own before Start, which
 // refuses an unbound store that is not empty.
 func (e *Engine) InitStore(ctx context.Context, st store.Store, g chain.Genesis) error {
-	return checkIdentity(ctx, st, g, e.Name)
+	return checkIdentity(ctx, st, g, e)
 }
 
 // StoredConsensus returns the name of the consensus protocol that st is bound to: its [Engine]'s

@@ -91,11 +91,8 @@ func (n *assembly) openPool(ctx context.Context, s *registry.Scope) (err error) 
 		}
 		index = n.index
 	}
-	if n.usersPool, err = n.cfg.openPool(ctx, s, n.cfg, n.view.chain, index); err != nil {
-		return err
-	}
-	n.pool = n.usersPool.Lagging()
-	return nil
+	n.usersPool, err = n.cfg.openPool(ctx, s, n.cfg, n.view.chain, index)
+	return err
 }
 
 // emptyIndex stands in for the index under Config.NoIndex. Without one the pool would answer

@@ -45,6 +45,15 @@
 // Equal states must therefore have equal encodings. node.Start refuses a ledger whose validators can
 // change, node.Config.States and pins. docs/state-sync.md describes the operation.
 //
+// # Chains of package bftchain
+//
+// To move such a chain to package node, stop all its nodes, give the ledger the Body of node.Ledger, and set
+// Config.BFTChain and Config.SnapshotEvery on all nodes. Body must return the same bytes as before.
+//
+// The chain keeps its rules. Under a DAG protocol an empty batch is valid, a derived block holds 1 MiB, and
+// decisions are not paced by slots. With Traits.Forks the node's tip is always final. In both cases the engine's
+// name ends in "+bftchain", so a store or a peer with the other setting is refused at the start.
+//
 // # Concurrency
 //
 // An engine serves one node, for one start.
