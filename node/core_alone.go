@@ -17,7 +17,20 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-func init() { nodecore.OpenErased = openCore }
+// coreEntry lets package nodecore call openCore through an Engine, since an exported function would be public API.
+type coreEntry = nodecore.Entry[coreOpener]
+
+var _ nodecore.Engine = (*Engine)(nil)
+
+// coreOpener implements nodecore.Opener.
+type coreOpener struct{}
+
+// OpenCore is not inlined, so that importers do not compile the types that it names.
+//
+//go:noinline
+func (coreOpener) OpenCore(ctx context.Context, s *registry.Scope, erased any) error {
+	return openCore(ctx, s, erased.(nodecore.Erased))
+}
 
 // openCore runs a core without a network, for package bftchain.
 func openCore(ctx context.Context, s *registry.Scope, e nodecore.Erased) (err error) {

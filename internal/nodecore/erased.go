@@ -9,12 +9,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/internal/erase"
 	"github.com/synodkit/synod/mempool"
-	"github.com/synodkit/synod/registry"
 )
-
-// OpenErased implements [Open]. Package node sets it when it is initialized, since any function that it exported
-// would be public API. Callers cannot reach the core's types through a variable, so they do not compile those.
-var OpenErased func(ctx context.Context, s *registry.Scope, e Erased) error
 
 // Erased is the arguments of [Open], with any for the types of states and transactions.
 type Erased struct {

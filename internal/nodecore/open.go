@@ -27,7 +27,7 @@ type Ledger[S, X any] interface {
 // Config holds what does not depend on the ledger's types. The fields are as in bftchain.Config.
 type Config struct {
 	Hosting *Hosting
-	Engine  any // the *node.Engine that hosted.New has made for Hosting; package node imports this one
+	Engine  Engine // the one that hosted.New has made for Hosting
 
 	Genesis       chain.Genesis
 	Store         store.Store
@@ -62,7 +62,7 @@ func Open[S, X any](ctx context.Context, s *registry.Scope, l Ledger[S, X], init
 		})
 		return (*mempool.Pool[any, any])(pool), err
 	}
-	if err := OpenErased(ctx, s, e); err != nil {
+	if err := c.Engine.openCore(ctx, s, e); err != nil {
 		return nil, nil, err
 	}
 	return blocks, pool, nil
