@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/consensus/praos"
+	"github.com/synodkit/synod/internal/nodecore"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/store"
 )
@@ -45,7 +46,7 @@ func (c Config) engineOf(stored string) (e engine, _ error) {
 			e = engine{producer: babe.SkipThrough, protocol: c.Protocol}
 		case traits.Gadget && hasProducer && producer != nil:
 			e = engine{producer: producer, protocol: c.Protocol}
-		case stored == name:
+		case stored == name || stored == name+nodecore.NameSuffix:
 			e = engine{protocol: c.Protocol}
 		case !traits.Log && !traits.Forks:
 			return e, &node.IdentityError{Field: "consensus", Ours: name, Stored: stored}

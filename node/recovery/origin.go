@@ -3,10 +3,13 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/nodecore"
 	"github.com/synodkit/synod/internal/origin"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/store"
 )
 
@@ -25,7 +28,11 @@ func (c Config) originOf(st store.Store, p host.Protocol, era uint64) (origin.Or
 	stored := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}
 	ends, _, err := stored.Ends()
 	final := ends.Tip
-	if err == nil && traits.Forks {
+	var engine string
+	if err == nil {
+		engine, err = node.StoredConsensus(st, c.Genesis)
+	}
+	if err == nil && traits.Forks && !strings.HasSuffix(engine, nodecore.NameSuffix) { // such a chain holds only final blocks
 		final, _, err = stored.Finalized()
 	}
 	return origin.Origin{Era: era, Height: uint64(final.BlockNo), Hash: cmp.Or(final.Point.Hash, stored.Genesis)}, err
