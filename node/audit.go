@@ -14,7 +14,7 @@ import (
 
 const (
 	auditSlots = 10  // between two audits of the pool
-	auditMax   = 256 // transactions tried in one audit
+	auditCount = 256 // transactions tried in one audit, unless the previous one has rejected most of its own
 
 	// auditIntervalMin keeps audits, which call Apply for each transaction, rare when slots are short.
 	auditIntervalMin = time.Second
@@ -23,7 +23,8 @@ const (
 // audit screens transactions that stay pending. A node that makes no blocks would otherwise hold
 // for ever what the block makers have rejected, and tell its client that it is pending.
 func (pr *proposer) audit(ctx context.Context) error {
-	var screened uint64 // the last ticket of the previous audit, if that reached auditMax
+	var screened uint64 // the last ticket of the previous audit, if that was full
+	var rejected int    // by the previous audit
 	for {
 		before, err := stm.Query(ctx, func(tx *stm.Tx) mempool.Snapshot[any, any] {
 			pool := pr.pool.Snapshot(tx)
@@ -34,50 +35,53 @@ func (pr *proposer) audit(ctx context.Context) error {
 			return err
 		}
 		var sample []mempool.Entry[any]
-		sample, screened = auditSample(before, screened)
+		// The pool checks all that is left after each rejection. With a fixed count, the cost of an expired
+		// backlog would grow with the square of its length.
+		sample, screened = auditSample(before, screened, max(auditCount, 2*rejected))
 		if err := env.Sleep(ctx, max(auditSlots*pr.cfg.Genesis.SlotLength, auditIntervalMin)); err != nil {
 			return err
 		}
-		if err := pr.screenPending(ctx, sample); err != nil {
+		if rejected, err = pr.screenPending(ctx, sample); err != nil {
 			return err
 		}
 	}
 }
 
-// auditSample returns up to auditMax entries after a ticket, and the ticket for the next call.
-func auditSample(pool mempool.Snapshot[any, any], after uint64) (sample []mempool.Entry[any], next uint64) {
+// auditSample returns up to count entries after a ticket, and the ticket for the next call.
+func auditSample(pool mempool.Snapshot[any, any], after uint64, count int) (sample []mempool.Entry[any], next uint64) {
 	for e := range pool.All() {
 		if e.Ticket <= after {
 			continue
 		}
-		if sample = append(sample, e); len(sample) == auditMax {
+		if sample = append(sample, e); len(sample) == count {
 			return sample, e.Ticket
 		}
 	}
 	return sample, 0
 }
 
-// screenPending rejects those of the entries that are still pending and fail alone in a block.
-func (pr *proposer) screenPending(ctx context.Context, entries []mempool.Entry[any]) error {
+// screenPending rejects those of the entries that are still pending and fail alone in a block, and returns
+// their number.
+func (pr *proposer) screenPending(ctx context.Context, entries []mempool.Entry[any]) (int, error) {
 	pending, err := stm.Query(ctx, func(tx *stm.Tx) []mempool.Entry[any] {
 		return slices.DeleteFunc(slices.Clone(entries), func(e mempool.Entry[any]) bool { return pr.pool.Status(tx, e.ID).Stage != mempool.Pending })
 	})
 	if err != nil || len(pending) == 0 {
-		return err
+		return 0, err
 	}
 	b, err := stm.Query(ctx, pr.nextBuilder)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if _, err := b.Try(); err != nil {
 		pr.noteSound(ctx, b, pending[0])
-		return pr.settle(ctx, execution.Draft{Err: b.Local}) // a refusal would say nothing about a transaction
+		return 0, pr.settle(ctx, execution.Draft{Err: b.Local}) // a refusal would say nothing about a transaction
 	}
 	switch rejected := b.Refused(pending); {
 	case b.Local != nil:
-		return pr.settle(ctx, execution.Draft{Err: b.Local})
+		return 0, pr.settle(ctx, execution.Draft{Err: b.Local})
 	case len(rejected) > 0:
-		return pr.settle(ctx, execution.Draft{Err: rejected[0].Err, Rejected: rejected})
+		return len(rejected), pr.settle(ctx, execution.Draft{Err: rejected[0].Err, Rejected: rejected})
 	}
 	if pr.cfg.Engine.Idle > 0 { // only then does the diagnoser ask
 		omitted := map[chain.Hash]bool{}
@@ -88,7 +92,7 @@ func (pr *proposer) screenPending(ctx context.Context, entries []mempool.Entry[a
 			pr.noteSound(ctx, b, pending[i])
 		}
 	}
-	return pr.evictOmitted(ctx, b, pending)
+	return 0, pr.evictOmitted(ctx, b, pending)
 }
 
 // soundTx is a transaction in which an audit has found no fault, and the tip on which it was tried.

@@ -18,7 +18,8 @@ func (r *rig) pending(n *assembly) (words []string) {
 }
 
 func (r *rig) audit(n *assembly) {
-	r.NoError(n.proposer.screenPending(r.ctx, slices.Collect(rigQuery(r, n.pool.Snapshot).All())))
+	_, err := n.proposer.screenPending(r.ctx, slices.Collect(rigQuery(r, n.pool.Snapshot).All()))
+	r.NoError(err)
 	r.sleep(time.Second) // the pool's own task removes what is rejected
 }
 
