@@ -38,7 +38,8 @@ type ErasedLedger interface {
 type erasedLedger[S, X any] struct{ typed Ledger[S, X] }
 
 func (l erasedLedger[S, X]) Apply(s any, b chain.Block) (any, error) {
-	return l.typed.Apply(erase.To[S](s), b)
+	after, err := l.typed.Apply(erase.To[S](s), b)
+	return after, withoutHalt(err)
 }
 
 func (l erasedLedger[S, X]) Parse(raw []byte) (any, error) { return l.typed.Parse(raw) }
