@@ -14,8 +14,11 @@ import (
 // a validator would sign another block 1.
 const (
 	moveSteps = "to move a chain from package bftchain to package node, stop all its nodes, give the ledger the Body of node.Ledger, " +
-		"and set hosted.Config.BFTChain and SnapshotEvery on all nodes"
-	stayOnNode = "run this store with package node, since no chain can move to package bftchain; " + moveSteps
+		"set hosted.Config.BFTChain, SnapshotEvery and Idle on all nodes, and carry over the pool's limits; " +
+		"to change validators after that, give the ledger state roots or keep all blocks, make it ledger.Staked, " +
+		"set hosted.Config.SnapshotEvery back to 0, and set CatchUp.TrustPeriod (docs/guides/build-a-node-from-modules.md)"
+	stayOnNode  = "run this store with package node, since no chain can move to package bftchain; " + moveSteps
+	stayWithOwn = "run this store with the program and the protocol that have written it"
 )
 
 // checkUnbound returns an error unless an engine may use a store that has no identity. That is an empty store, or
@@ -32,7 +35,11 @@ func checkUnbound(st store.Store, g chain.Genesis, e *Engine) error {
 	ends, hasChain, err := disk.Chain{Store: st, Genesis: g.Hash()}.Ends()
 	switch {
 	case !e.BFTChain && (voted || hasChain):
-		return fmt.Errorf("%w; %s", &IdentityError{"record", "to be written to an empty store", "none, but a chain or votes"}, moveSteps)
+		remedy := stayWithOwn
+		if e.hostsBFT() {
+			remedy = moveSteps
+		}
+		return fmt.Errorf("%w; %s", &IdentityError{"record", "to be written to an empty store", "none, but a chain or votes"}, remedy)
 	case !e.BFTChain: // a chain of another genesis is another module's too
 		foreign := &IdentityError{"record", "to be written to an empty store", fmt.Sprintf("none, but other keys such as %q", first)}
 		return fmt.Errorf("%w; if another module shares the store, give the node its own keys with store.Under", foreign)
@@ -44,6 +51,10 @@ func checkUnbound(st store.Store, g chain.Genesis, e *Engine) error {
 	}
 	return nil
 }
+
+// hostsBFT reports whether package bftchain can run the engine's protocol. A crash-tolerant log obeys no stake,
+// and a longest chain has Forks, also under a gadget.
+func (e *Engine) hostsBFT() bool { return e.Status != nil && e.Stake && e.Forks == nil }
 
 // otherConsensus returns the error for a store that is bound to another engine.
 func otherConsensus(ours, stored string) error {

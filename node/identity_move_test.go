@@ -26,7 +26,7 @@ func TestStoreWithoutIdentityIsAdoptedOnlyAsABFTChainWithItsVotes(t *testing.T) 
 
 		err := plain.InitStore(r.ctx, st, r.genesis)
 		r.ErrorIs(err, ErrIdentity)
-		r.ErrorContains(err, moveSteps)
+		r.ErrorContains(err, stayWithOwn)
 		r.NotContains(err.Error(), "Under")
 		r.ErrorContains(moved.InitStore(r.ctx, st, r.genesis), "use the protocol that the chain has run with")
 

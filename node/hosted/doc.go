@@ -48,7 +48,8 @@
 // # Chains of package bftchain
 //
 // To move such a chain to package node, stop all its nodes, give the ledger the Body of node.Ledger, and set
-// Config.BFTChain and Config.SnapshotEvery on all nodes. Body must return the same bytes as before.
+// Config.BFTChain, SnapshotEvery and Idle on all nodes. Body must return the same bytes as before. Validators can
+// change only once SnapshotEvery is 0 again. docs/guides/build-a-node-from-modules.md has all steps.
 //
 // The chain keeps its rules. Under a DAG protocol an empty batch is valid, a derived block holds 1 MiB, and
 // decisions are not paced by slots. With Traits.Forks the node's tip is always final. In both cases the engine's
