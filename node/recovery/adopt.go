@@ -11,13 +11,12 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/store"
 )
 
 // adopt turns the checkpoint's consensus state into one that the validator can continue from.
 func (c Config) adopt(ctx context.Context, st store.Store) error {
-	stored, err := node.StoredConsensus(st, c.Genesis)
+	stored, err := c.consensusOf(st)
 	if err != nil {
 		return err
 	}
@@ -81,12 +80,19 @@ func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol,
 	if err != nil || traits.Log { // a log continues with the term and the vote of the checkpoint's member
 		return err
 	}
+	forks, err := c.holdsUndecided(st, traits)
+	if err != nil {
+		return err
+	}
 	var voteFrom uint64 // 0 lifts any abstention that the checkpoint holds
 	switch {
 	case traits.Gadget: // one round finalizes up to BranchMax blocks
 		voteFrom, err = c.checkFinalAge(st, ends, final, host.BranchMax)
 	case traits.Forks: // it resumes in the slot of the last final block, however new the tip is
 		voteFrom, err = c.checkFinalAge(st, ends, final, 0)
+		if err == nil && !forks { // the node would take each block for final
+			err = c.dropUndecided(ctx, st, final)
+		}
 	default:
 		if uint64(ends.Tip.BlockNo) > final+1 { // checkAge has judged a block of a run, which is about to be dropped
 			_, err = c.checkFinalAge(st, ends, final, 0)

@@ -42,6 +42,8 @@
 //     protocol with a Recover hook, given as Config.Protocol.
 //   - Mysticeti and Bullshark follow 32 more decisions before they sign again.
 //
+// A chain of package bftchain comes back in the same way, also from a checkpoint of v0.10.0.
+//
 // When all members are restored from one checkpoint, full nodes need Rejoin too: see Config.Follower.
 // Such a restart begins a new era, in which the votes for the lost heights do not count: see Config.Era.
 // The restored nodes then disconnect peers that hold the lost blocks.

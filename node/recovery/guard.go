@@ -24,7 +24,7 @@ type Guard struct{ guard *process.Guard }
 // which then runs no guard of its own.
 //
 // InitStore binds st to a genesis, and each genesis has its own record, in a file whose name begins with path.
-// An unbound store, such as that of package bftchain, always uses path itself.
+// An unbound store, such as that of package bftchain before its first start, uses path itself.
 func OpenGuard(ctx context.Context, path string, st store.Store, validator sign.PublicKey) (*Guard, error) {
 	genesis, err := node.StoredGenesis(st)
 	if err != nil && !errors.Is(err, store.ErrNotFound) {

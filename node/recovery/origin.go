@@ -3,13 +3,10 @@ package recovery
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/internal/nodecore"
 	"github.com/synodkit/synod/internal/origin"
-	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/store"
 )
 
@@ -28,11 +25,11 @@ func (c Config) originOf(st store.Store, p host.Protocol, era uint64) (origin.Or
 	stored := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}
 	ends, _, err := stored.Ends()
 	final := ends.Tip
-	var engine string
+	var forks bool
 	if err == nil {
-		engine, err = node.StoredConsensus(st, c.Genesis)
+		forks, err = c.holdsUndecided(st, traits)
 	}
-	if err == nil && traits.Forks && !strings.HasSuffix(engine, nodecore.NameSuffix) { // such a chain holds only final blocks
+	if err == nil && forks {
 		final, _, err = stored.Finalized()
 	}
 	return origin.Origin{Era: era, Height: uint64(final.BlockNo), Hash: cmp.Or(final.Point.Hash, stored.Genesis)}, err
