@@ -6,6 +6,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/nodecore"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/stm"
 )
 
 // A chain that began on package bftchain keeps that package's rules for ever. They differ in four ways:
@@ -20,7 +21,8 @@ func keepBFTChainRules(e *node.Engine, cfg *host.Config, blocks *app, traits hos
 	e.BFTChain = true
 	switch {
 	case traits.Merges:
-		cfg.App = unslottedApp{batchApp: &batchApp{app: blocks}}
+		batches := unslottedApp{batchApp: &batchApp{app: blocks}}
+		cfg.App, cfg.Work = batches, batches.work
 	case traits.Forks:
 		cfg.App, e.ExternalFinality, blocks.selectsUndecided = blocks, false, false
 	default:
@@ -36,6 +38,12 @@ type unslottedApp struct {
 }
 
 var _ host.AuthorMerger = unslottedApp{}
+
+// work is host.Config.Work. It counts Idle from the tip's time, and not from the last decision. Mysticeti orders
+// a batch two rounds later, so with one round after each pause, the blocks would be three pauses behind the clock.
+func (a unslottedApp) work(tx *stm.Tx) bool {
+	return a.due(tx, a.Earliest(a.tip(tx).Point.Slot)) && a.Reached(tx, a.NextBlockAt(tx))
+}
 
 // Validate accepts the empty payload with which a validator of v0.10.0 rests.
 func (a unslottedApp) Validate(ctx context.Context, height uint64, payload []byte) error {
