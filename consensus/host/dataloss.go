@@ -103,13 +103,13 @@ func (v *voteGuard) beginEpoch() rule.Peer {
 // mayVote reports whether this replica may sign at the next height.
 func (v *voteGuard) mayVote() bool { return v.member >= 0 && v.log.Height()+1 >= v.voteFrom }
 
-// explainAbstention returns the Status.Waiting of a member that does not vote yet, or "". On a chain that
-// rests, such a member would otherwise look idle, although the others have no vote to spare.
+// explainAbstention says why a member does not vote yet, or returns "". On a chain that rests,
+// such a member would otherwise only look idle, although the others have no vote to spare.
 func (v *voteGuard) explainAbstention() string {
 	if v.member < 0 || v.mayVote() {
 		return ""
 	}
-	return fmt.Sprintf("the others to reach height %d, below which this member does not vote (VoteFrom)", v.voteFrom)
+	return fmt.Sprintf("the others must reach height %d, below which this member does not vote (VoteFrom)", v.voteFrom)
 }
 
 // forgotten reports whether f is in this member's name, unknown, and at a position where it may still

@@ -330,9 +330,7 @@ func (h *runner) takeChanges() (c flushedChanges) {
 	if c.status.Waiting == "" && h.active() { // an omission is only a suspicion, so a known cause wins
 		c.status.Waiting = h.omitted.missing()
 	}
-	if c.status.Waiting == "" {
-		c.status.Waiting = h.guard.explainAbstention()
-	}
+	c.status.abstains = h.guard.explainAbstention()
 	c.factsChanged = h.gate.TakeChanged()
 	c.bodies = h.bodies.TakeChanged()
 	c.letters = h.direct.takeLetters()

@@ -46,6 +46,7 @@ type Status struct {
 	heard    map[consensus.ID]sighting // as of the last decision
 	disputed string                    // describes a sign of divergence since the last decision
 	cutShort string                    // says that Pace.Max keeps rounds shorter than blocks call for
+	abstains string                    // says that the member is below Config.VoteFrom
 }
 
 // MemberStatus is a member and what it has said in the current round.
@@ -92,6 +93,9 @@ func (s Status) Explain(name func(consensus.ID) string) string {
 	}
 	if s.Running && !s.Idle && s.cutShort != "" {
 		text += "; " + s.cutShort
+	}
+	if s.Running && s.abstains != "" {
+		text += "; " + s.abstains
 	}
 	if s.Running && s.EraConflict != "" {
 		text += "; " + s.EraConflict
