@@ -78,6 +78,21 @@ func (words) Decode(r io.Reader, _ chain.Block) ([]string, error) {
 	return strings.Fields(string(text)), err
 }
 
+// judging is words with a further rule in Apply.
+type judging struct {
+	words
+	judge func(word string, slot chain.Slot) error
+}
+
+func (l judging) Apply(s []string, b chain.Block) ([]string, error) {
+	for word := range strings.FieldsSeq(string(b.Body)) {
+		if err := l.judge(word, b.Header.Slot()); err != nil {
+			return nil, err
+		}
+	}
+	return l.words.Apply(s, b)
+}
+
 type (
 	wordConfig = Config[[]string, string]
 	wordNode   = Node[[]string, string]
@@ -110,6 +125,12 @@ type network struct {
 	stops   [validators + 1]func()
 	files   process.MemoryFiles
 	said    int // the number of words so far
+
+	open     opener                   // nil for package bftchain
+	dials    [validators + 1][]string // nil for all validators
+	mayEnd   [validators + 1]bool     // the node's failure is none of the test
+	ended    [validators + 1]func(*stm.Tx) error
+	statuses [validators + 1]func(*stm.Tx) host.Status
 }
 
 func simulate(t *testing.T, p host.Protocol, slot time.Duration, script func(*network)) {
@@ -133,33 +154,85 @@ func simulate(t *testing.T, p host.Protocol, slot time.Duration, script func(*ne
 	}
 }
 
+// opener starts a node. It returns the node, its status, and what runs it on the network.
+type opener func(ctx context.Context, s *registry.Scope, i int, endpoint *simnet.Node) (running, error)
+
+type running struct {
+	*wordNode
+	status func(*stm.Tx) host.Status
+	serve  func(context.Context) error
+}
+
+func (w *network) openBFTChain(ctx context.Context, s *registry.Scope, i int, endpoint *simnet.Node) (running, error) {
+	n, err := Open(ctx, s, w.configs[i])
+	if err != nil {
+		return running{}, err
+	}
+	return running{n, n.Replica.Status, func(ctx context.Context) error {
+		return mesh.Run(ctx, mesh.Config{Network: endpoint, Sessions: n.Sessions, Dial: w.dial(i)})
+	}}, nil
+}
+
+func (w *network) dial(i int) []string {
+	if w.dials[i] != nil {
+		return w.dials[i]
+	}
+	return []string{"0", "1", "2", "3"}
+}
+
 func (w *network) start(nodes ...int) {
 	for _, i := range nodes {
-		var opened stm.Var[*wordNode]
-		run := func(ctx context.Context, s *registry.Scope) error {
-			n, err := Open(ctx, s, w.configs[i])
-			if err != nil {
-				return err
-			}
-			endpoint, err := w.net.Join(ctx, p2p.PeerID(strconv.Itoa(i)), simnet.NodeConfig{})
-			if err != nil {
-				return err
-			}
-			defer endpoint.Leave()
-			opened.Store(ctx, n)
-			return mesh.Run(ctx, mesh.Config{Network: endpoint, Sessions: n.Sessions, Dial: []string{"0", "1", "2", "3"}})
+		w.NoError(w.tryStart(i), "node %d", i)
+	}
+}
+
+func (w *network) tryStart(i int) error {
+	open := w.open
+	if open == nil {
+		open = w.openBFTChain
+	}
+	var opened stm.Var[*running]
+	life := registry.Fork(w.scope, fmt.Sprint("node ", i), func(ctx context.Context) (error, error) {
+		endpoint, err := w.net.Join(ctx, p2p.PeerID(strconv.Itoa(i)), simnet.NodeConfig{Protocols: []string{}})
+		if err != nil {
+			return nil, err
 		}
-		life := registry.Fork(w.scope, fmt.Sprint("node ", i), func(ctx context.Context) (struct{}, error) {
-			return struct{}{}, registry.Run(w.files.Mount(ctx), run)
+		defer endpoint.Leave()
+		err = registry.Run(w.files.Mount(ctx), func(ctx context.Context, s *registry.Scope) error {
+			n, err := open(ctx, s, i, endpoint)
+			if err != nil {
+				return err
+			}
+			opened.Store(ctx, &n)
+			return n.serve(ctx)
 		})
-		w.True(w.within(time.Second, func(tx *stm.Tx) bool { return opened.Get(tx) != nil }), "node %d has not opened", i)
-		w.nodes[i] = opened.Load(w.ctx)
-		w.stops[i] = func() {
-			life.Cancel(context.Canceled)
-			_, err := life.Wait(w.ctx)
-			w.ErrorIs(err, context.Canceled)
-			w.configs[i].RequireState = true
+		if w.mayEnd[i] || opened.Load(ctx) == nil {
+			return err, nil
 		}
+		return err, err // which ends the test, unless the node was stopped
+	})
+	w.ended[i] = func(tx *stm.Tx) error {
+		err, _, _ := life.Poll(tx)
+		return err
+	}
+	w.True(w.within(time.Minute, func(tx *stm.Tx) bool { return opened.Get(tx) != nil || w.ended[i](tx) != nil }), "node %d has not opened", i)
+	n := opened.Load(w.ctx)
+	if n == nil {
+		return stm.Peek(w.ctx, w.ended[i])
+	}
+	w.nodes[i], w.statuses[i] = n.wordNode, n.status
+	w.stops[i] = func() {
+		life.Cancel(context.Canceled)
+		ended, err := life.Wait(w.ctx)
+		w.ErrorIs(errors.Join(ended, err), context.Canceled)
+		w.configs[i].RequireState = true
+	}
+	return nil
+}
+
+func (w *network) stop(nodes ...int) {
+	for _, i := range nodes {
+		w.stops[i]()
 	}
 }
 
@@ -184,8 +257,27 @@ func (w *network) say(node, count int) {
 		word := fmt.Sprint("word", w.said)
 		_, err := n.Pool.Submit(w.ctx, []byte(word))
 		w.NoError(err)
-		final := w.within(3*time.Minute, func(tx *stm.Tx) bool { return slices.Contains(n.Chain.Selection(tx).State, word) })
-		w.True(final, "%s at node %d: %s", word, node, stm.Peek(w.ctx, n.Replica.Status).Explain(nil))
+		w.await(node, word)
+	}
+}
+
+// await waits until a word is final at a node.
+func (w *network) await(node int, word string) {
+	final := w.within(3*time.Minute, func(tx *stm.Tx) bool { return slices.Contains(w.nodes[node].Chain.Selection(tx).State, word) })
+	w.True(final, "%s at node %d: %s", word, node, w.status(node).Explain(nil))
+}
+
+func (w *network) status(node int) host.Status { return stm.Peek(w.ctx, w.statuses[node]) }
+
+func (w *network) traits() host.Traits {
+	_, traits := w.configs[0].Protocol.Describe()
+	return traits
+}
+
+// tune changes the configuration of all nodes.
+func (w *network) tune(change func(*wordConfig)) {
+	for i := range w.configs {
+		change(&w.configs[i])
 	}
 }
 

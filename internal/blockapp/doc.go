@@ -1,5 +1,5 @@
 // Package blockapp makes a chain of blocks the application of the consensus host. It holds what
-// node/hosted and consensus/bftchain share: the payloads, the rules of time, the signatures, and the
+// the BFT engines of node/hosted share: the payloads, the rules of time, the signatures, and the
 // choice of the transactions that a leader must not leave out.
 //
 // A payload is the block whose number is its height. Under a protocol with Traits.Merges it is a [Batch].
