@@ -2,12 +2,17 @@ package bftchain
 
 import (
 	"bytes"
+	"context"
+	"io"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/consensus/gasper"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
@@ -39,7 +44,17 @@ func (w *network) backup(i int, old bool) []byte {
 	return b.Bytes()
 }
 
-// rejoin gives a node a store from a backup, as the guide describes.
+// fillFromBackup is the guide's last step.
+func fillFromBackup(
+	ctx context.Context, st store.Store, backup io.Reader, genesis chain.Genesis, key sign.PrivateKey, protocol host.Protocol, stopped time.Time,
+) error {
+	if _, err := store.Restore(ctx, st, backup); err != nil {
+		return err
+	}
+	return recovery.Rejoin(ctx, st, recovery.Config{Genesis: genesis, Key: key, Protocol: protocol, Stopped: stopped})
+}
+
+// rejoin gives a node a store from a backup.
 func (w *network) rejoin(i int, backup []byte, c recovery.Config) error {
 	st := store.NewMemory()
 	_, err := store.Restore(w.ctx, st, bytes.NewReader(backup))
@@ -66,9 +81,11 @@ func TestValidatorRejoinsFromABackup(t *testing.T) {
 		w.ErrorIs(w.rejoin(3, w.backup(0, old), c), recovery.ErrTooOld)
 		w.ErrorIs(w.tryStart(3), store.ErrRestored)
 
-		w.pass(20 * time.Second)
+		w.pass(10 * time.Second)
 		w.say(0, 3)
-		w.NoError(w.rejoin(3, w.backup(0, old), c))
+		own := &w.configs[3]
+		own.Store = store.NewMemory()
+		w.NoError(fillFromBackup(w.ctx, own.Store, bytes.NewReader(w.backup(0, old)), own.Genesis, own.Key, own.Protocol, c.Stopped))
 		w.start(3)
 		w.say(3, 2)
 		w.True(w.within(5*time.Minute, func(tx *stm.Tx) bool { return w.statuses[3](tx).Voting }), w.status(3).Explain(nil))
