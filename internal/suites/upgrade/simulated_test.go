@@ -74,7 +74,7 @@ func needBFTChain(t *testing.T) {
 // The validators have pruned, so the new follower needs a snapshot. Two of them have voted without a quorum.
 func TestModulesBFTChainStores(t *testing.T) {
 	needBFTChain(t)
-	forEach(t, "tendermint jolteon smartbft modsmart algorand icc snowman gasper bullshark mysticeti", func(t *testing.T, protocol string) {
+	forEach(t, bftProtocols, func(t *testing.T, protocol string) {
 		r := resumeBFTChain(t, "-consensus "+protocol)
 		require.Greater(t, r.Opened[0].Blocks[0].Height, uint64(1), "the chain is not pruned")
 	})
