@@ -39,7 +39,21 @@ func (c *collector) groupByChain(ctx context.Context) (chains []branch) {
 	for i := 1; i < len(chains); i++ {
 		chains[i].Shared = c.lastShared(ctx, c.sources[chains[0].Head], c.sources[chains[i].Head])
 	}
+	for _, s := range c.sources {
+		s.last.ShortFork = isShortFork(c.sources[chains[0].Head].last, s.last, chains[s.last.Chain].Shared)
+	}
 	return chains
+}
+
+// shortForkMax is how many blocks a fork of a healthy longest chain may reach before one side wins.
+const shortForkMax = 4
+
+// isShortFork reports whether two nodes differ only in a few blocks above shared, of which none is final.
+func isShortFork(a, b nodeState, shared *uint64) bool {
+	if shared == nil {
+		return false
+	}
+	return max(a.Status.Height, b.Status.Height) <= *shared+shortForkMax && max(a.Status.Final, b.Status.Final) <= *shared
 }
 
 // bestFirst puts the nodes that answer first, and among those the highest.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +23,9 @@ const (
 	lookUpTimeout = 5 * time.Second  // at one node
 	findTimeout   = 15 * time.Second // at all; below the server's limit
 )
+
+// hexAddress matches each spelling of an address that is a key. Other addresses may depend on their case.
+var hexAddress = regexp.MustCompile(`^(?i)(0x)?[0-9a-f]{64}$`)
 
 // found is the result of a look-up. It is text, because JavaScript would round large numbers.
 type found struct {
@@ -96,6 +100,9 @@ func routeOf(kind, id string) (string, error) {
 	case "block", "tx", "account", "query":
 		if id == "" || len(id) > queryBytesMax {
 			return "", invalid("the search has %d bytes, want a height, hash, account or key of 1 to %d", len(id), queryBytesMax)
+		}
+		if kind == "account" && hexAddress.MatchString(id) {
+			id = strings.TrimPrefix(strings.ToLower(id), "0x")
 		}
 		return "/" + kind + "/" + strings.ReplaceAll(url.PathEscape(id), ".", "%2E"), nil // ".." must not move up
 	}

@@ -43,6 +43,9 @@ func looksLikeSecret(text string) bool { return text != "" && strings.Trim(text,
 func bySecret(secret string, controls, readOnly http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		given, _, hasSlash := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+		if !hasSlash { // a link that is copied from a sentence may bring its punctuation along
+			given = strings.TrimRight(given, ".,;:!)")
+		}
 		switch {
 		case !looksLikeSecret(given):
 			readOnly.ServeHTTP(w, r)

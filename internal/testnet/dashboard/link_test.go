@@ -62,7 +62,9 @@ func TestOnlyTheLinkCommands(t *testing.T) {
 	require.Zero(t, sent)
 	require.Empty(t, k.killed)
 
-	require.Equal(t, link+"/", callLocally(d, "GET", link, "").Header().Get("Location"))
+	for _, end := range []string{"", ".", ")."} {
+		require.Equal(t, link+"/", callLocally(d, "GET", link+end, "").Header().Get("Location"), end)
+	}
 	require.Regexp(t, `"controls": ?true`, callLocally(d, "GET", link+"/api/network", "").Body.String())
 	require.Equal(t, "/query/a%2Fb", callLocally(d, "GET", link+"/query/a%2Fb", "").Body.String())
 	require.Equal(t, 200, callLocally(d, "POST", link+"/api/send", order).Code)

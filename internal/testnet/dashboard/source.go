@@ -32,6 +32,7 @@ type nodeState struct {
 	Silent     bool               `json:"silent"`
 	Error      string             `json:"error,omitempty"` // why a running node is silent
 	Chain      int                `json:"chain"`           // index into state.Chains
+	ShortFork  bool               `json:"short_fork"`      // its chain differs from the first only as in normal work
 }
 
 // source is the connection to one node.

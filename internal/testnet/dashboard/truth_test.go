@@ -17,8 +17,8 @@ import (
 
 // fakeNode serves a chain that differs from all others above the height forkAt, unless that is 0.
 type fakeNode struct {
-	height, forkAt, oldest uint64
-	conditions             []health.Condition
+	height, forkAt, oldest, final uint64
+	conditions                    []health.Condition
 }
 
 func (f fakeNode) hash(height uint64) chain.Hash {
@@ -34,7 +34,7 @@ func (f fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for h := max(from, f.oldest); h <= f.height && len(headers) < limit; h++ {
 		headers = append(headers, api.Header{Height: h, Hash: f.hash(h), Prev: f.hash(h - 1)})
 	}
-	status := api.Status{Genesis: f.hash(0), Height: f.height, Tip: f.hash(f.height)}
+	status := api.Status{Genesis: f.hash(0), Height: f.height, Tip: f.hash(f.height), Final: f.final}
 	if body, ok := map[string]any{"/status": status, "/headers": headers, "/conditions": f.conditions}[r.URL.Path]; ok {
 		_ = json.NewEncoder(w).Encode(body)
 	} else if r.URL.Path == "/peers" { // a detail that fails must not make the node silent
@@ -69,7 +69,10 @@ func TestAForkIsToldFromALagAtAnyDistance(t *testing.T) {
 		{fakeNode{height: 9000, conditions: []health.Condition{{Kind: health.DiskFull, Warning: true}}}, "Running, with warnings", nil},
 		{fakeNode{height: 9000, conditions: []health.Condition{{Kind: health.DiskFull, Warning: true}, {Kind: health.UpgradeNeeded, Warning: true}}}, "Upgrade needed", nil},
 		{fakeNode{height: 9000, conditions: []health.Condition{{Kind: health.AttachmentFailed, Warning: true}}}, "Attachment failed", nil},
-		{fakeNode{height: 9000, forkAt: 8999}, "Forked into 2 chains", new(uint64(8999))},
+		{fakeNode{height: 9000, forkAt: 8999}, "Short fork", new(uint64(8999))},
+		{fakeNode{height: 8997, forkAt: 8996}, "Short fork", new(uint64(8996))},
+		{fakeNode{height: 8996, forkAt: 8995}, "Forked into 2 chains", new(uint64(8995))},
+		{fakeNode{height: 9000, forkAt: 8999, final: 9000}, "Forked into 2 chains", new(uint64(8999))},
 		{fakeNode{height: 700, forkAt: 123}, "Forked into 2 chains", new(uint64(123))},
 		{fakeNode{height: 700, forkAt: 12}, "Forked into 2 chains", nil},
 	} {

@@ -14,7 +14,7 @@ type verdict struct {
 }
 
 // judge names the worst thing that holds. It is good only if every node answers, has the same chain
-// and reports no condition.
+// but for a short fork, and reports no condition.
 func judge(nodes []nodeState) verdict {
 	live := slices.DeleteFunc(slices.Clone(nodes), func(n nodeState) bool { return n.Silent })
 	reporting := func(matches func(health.Condition) bool) int {
@@ -22,7 +22,9 @@ func judge(nodes []nodeState) verdict {
 	}
 	chains := map[int]bool{}
 	for _, n := range live {
-		chains[n.Chain] = true
+		if !n.ShortFork {
+			chains[n.Chain] = true
+		}
 	}
 	unready := reporting(func(c health.Condition) bool { return !c.Warning && c.Kind != health.Starting })
 	switch {
@@ -52,6 +54,8 @@ func judge(nodes []nodeState) verdict {
 		return verdict{"Upgrade needed", "warn"}
 	case reporting(func(health.Condition) bool { return true }) > 0:
 		return verdict{"Running, with warnings", "warn"}
+	case count(live, func(n nodeState) bool { return n.ShortFork }) > 0:
+		return verdict{"Short fork", "good"}
 	}
 	return verdict{"One chain", "good"}
 }
