@@ -94,7 +94,7 @@ func TestBrowserStall(t *testing.T) {
 	p.shows("#nodes .badge", `^(no quorum\|){3}down\|paused$`)
 	p.shows("#verdict", "Stalled")
 	p.shows("#heights .fault", "node4 paused")
-	p.shows("#notices", `no votes from node3, node4;.*waits for 2f\+1 PRE(VOTE|COMMIT)`)
+	p.shows("#notices", `no votes from node3, node4;.*waits for the condition 2f\+1 PRE(VOTE|COMMIT)`)
 	p.shows("#nodes td[data-label=Votes]", `pre(vote|commit) 3/5`)
 	p.screenshot("stall")
 	p.follow("See the timeline")

@@ -75,7 +75,7 @@ func (p tab) cutNetwork(meanwhile func()) {
 	}
 	offline(true)
 	meanwhile()
-	p.shows("#verdict", "The dashboard has stopped")
+	p.shows("#verdict", "^No answer since")
 	p.renewedBy(func() { offline(false) })
 }
 
@@ -96,7 +96,7 @@ func interruptions(canChangeFee bool) []interruption {
 			}
 			p.MustElement("#through").MustSelect("node1")
 			p.click("#send button")
-			p.shows("#sent", "goes on through node1|not paid")
+			p.shows("#sent > :first-child", "Asking node1|goes on through node1|in block|not paid")
 			p.settle(false)
 			p.MustElement("#through").MustSelect("node0")
 			p.fill("[data-field=fee]", " ")
@@ -194,7 +194,7 @@ func (p *interruptedPayer) pay(s step) string {
 	path := p.begin(s, p.bob())
 	p.count++
 	p.paid += p.amount
-	p.shows("#sent .payment", fmt.Sprintf(`^[^|]*amount %d(, fee 50)?[0-9a-f]{8} (succeeded|included) in block`, p.amount))
+	p.shows("#sent .payment", fmt.Sprintf(`^[^|]*amount %d(, fee \d+)?[0-9a-f]{8} (succeeded|included) in block`, p.amount))
 	if p.hasSchema {
 		p.shows("#arguments small", "address")
 	}
@@ -208,7 +208,7 @@ func (p *interruptedPayer) pay(s step) string {
 // mistype requires the refusal, and nothing else.
 func (p *interruptedPayer) mistype(s step) string {
 	path := p.begin(s, unusedAddress)
-	p.shows("#sent > :first-child", fmt.Sprintf(`amount %d(, fee 50)?not paid .*may hide a typing mistake`, p.amount))
+	p.shows("#sent > :first-child", fmt.Sprintf(`amount %dnot paid .*may hide a typing mistake`, p.amount))
 	require.Equal(p.t, p.count, sentByAlice(p.t, p.url))
 	return path
 }

@@ -135,7 +135,7 @@ func TestBrowserFormPaysOnce(t *testing.T) {
 			p.screenshot("killed-" + name)
 			p.MustElement("#through").MustSelect("node1")
 			p.click("#send button")
-			p.shows("#sent > p", `^The pending transaction goes on through node1\. It runs only once\.$`)
+			p.shows("#sent .change", `^The pending transaction goes on through node1\. It runs only once\.$`)
 			p.press("Restart node0")
 			p.shows("#sent .payment", `^[^|]*amount 6[^|]*`+done)
 			eventually(t, func(c *assert.CollectT) { require.Equal(c, 8, sentByAlice(c, url)) })

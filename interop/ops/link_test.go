@@ -46,7 +46,7 @@ func TestBrowserControlsNeedTheLink(t *testing.T) {
 	t.Log("an open tab outlasts a restart")
 	p.renewedBy(func() { p.MustNavigate(link) })
 	network.stop(t)
-	p.shows("#verdict", "The dashboard has stopped")
+	p.shows("#verdict", "^No answer since")
 	p.renewedBy(func() { network = start(t, program("synod"), append(flags, "--data-dir", dir)...) })
 	require.Equal(t, link, network.printed(t, dashboardLine))
 	p.shows("#arguments small", "address")
@@ -55,7 +55,7 @@ func TestBrowserControlsNeedTheLink(t *testing.T) {
 
 	t.Log("another network has another link")
 	network.stop(t)
-	p.shows("#verdict", "The dashboard has stopped")
+	p.shows("#verdict", "^No answer since")
 	require.NotEqual(t, link, start(t, program("synod"), flags...).printed(t, dashboardLine))
 	isReadOnly()
 }

@@ -138,6 +138,9 @@ func TestBrowserStakeInTokensAndDates(t *testing.T) {
 	const due = `\d{4}-\d\d-\d\d [\d:]{8} UTC, in 21 days`
 	p.shows("#sent .payment", `^unbond: from carol, validator node0, [^|]*due for withdrawal at `+due)
 	p.screenshot("unbonded")
+	p.MustElement("#action").MustSelect("withdraw")
+	p.click("#send button")
+	p.shows("#sent .bad", "the tokens are due in 21 days$")
 
 	p.search("staking.delegations")
 	p.shows("#page th", `^Delegator\|Validator\|Bonded tokens\|Bonded shares\|Unbonding tokens\|Due$`)

@@ -10,6 +10,12 @@ function drawVerdict(text, tone) {
   document.title = `${text} · Synod`;
 }
 
+/** Dims what is out of date, and disables the controls, which would act on it. @param {boolean} stale */
+function setStale(stale) {
+  document.body.classList.toggle("stale", stale);
+  for (const controls of document.querySelectorAll("fieldset")) controls.disabled = stale;
+}
+
 /** Draws the verdict and the main figures. @param {World} world */
 export function drawHeader({ state, ledger }) {
   const { nodes, verdict } = state, { status } = bestNode(state);
@@ -19,7 +25,7 @@ export function drawHeader({ state, ledger }) {
     Height: grouped(status.height),
     Final: status.final && grouped(status.final),
   };
-  document.body.classList.remove("stale");
+  setStale(false);
   drawVerdict(verdict.text, verdict.tone);
   patch(byId("network"), ledger.name === "synod" ? "" : ledger.name); // the heading says Synod already
   patch(byId("summary"), ...Object.entries(figures).map(([name, value]) => value && html("div", {}, html("dt", {}, name), " ", html("dd", {}, value))));
@@ -27,6 +33,6 @@ export function drawHeader({ state, ledger }) {
 
 /** Marks all that is shown as out of date. @param {string} reason */
 export function drawLost(reason) {
-  document.body.classList.add("stale");
+  setStale(true);
   drawVerdict(reason, "bad");
 }

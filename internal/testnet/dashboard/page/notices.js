@@ -19,16 +19,28 @@ function kindOf(node) {
   return own[1] === "good" && warning ? [warning.kind.replaceAll("_", " "), "warn"] : own;
 }
 
+/**
+ * Names the known nodes in a text that has their peer addresses or IDs. It drops the quoted error of a dial, which
+ * repeats the address. The table of nodes has the whole text.
+ * @param {string | undefined} text @param {World} world
+ */
+function withNodeNames(text = "", { state }) {
+  const names = new Map(state.nodes.map((n) => [n.status.peer_id, n.name]));
+  return text
+    .replace(/\/\S+\/p2p\/(\w+)(: "(?:[^"\\]|\\.)*")?/g, (whole, id) => names.get(id) ?? whole)
+    .replace(/\w{40,}/g, (id) => names.get(id) ?? id);
+}
+
 /** Explains one kind of trouble in the words of the first node that has it. @param {NodeState[]} nodes @param {World} world */
 function notice(nodes, world) {
   const [first] = nodes, [kind, tone] = kindOf(first), waits = (kind === "no quorum" && first.waits) || [];
-  const likeliest = waits.slice(0, 2).flatMap((w, i) => [i > 0 && ", or for ", code(w.condition), " in rule ", code(ruleLabel(w.rule))]);
+  const likeliest = waits.slice(0, 2).flatMap((w, i) => [i > 0 && ", or for ", "the condition ", code(w.condition), " in rule ", code(ruleLabel(w.rule))]);
   const alike = nodes.filter((n) => troubleOf(n) === troubleOf(first)), others = nodes.filter((n) => !alike.includes(n));
   return html("div", { class: `notice ${tone}` },
     html("strong", {}, `${some(alike.map((n) => n.name))}: `),
-    html("span", {}, `${troubleOf(first)}.`, others.length > 0 && ` Also ${kind}: ${some(others.map((n) => n.name))}.`),
+    html("span", {}, `${withNodeNames(troubleOf(first), world)}.`, others.length > 0 && ` Also ${kind}: ${some(others.map((n) => n.name))}.`),
     waits.length > 0 && html("p", {}, `${first.name} waits for `, ...likeliest, ". ",
-      link("block", first.status.height + 1, "See the timeline")),
+      link("block", first.status.height + 1, "See the timeline", { node: first.name })),
     kind !== "upgrade needed" && partitionNote(world));
 }
 

@@ -1,31 +1,10 @@
-/** @import { Network, Page, Visit, World } from "../lib/types.js" */
+/** @import { Page, Visit } from "../lib/types.js" */
 import { find, ifAbsent } from "../lib/api.js";
 import { html } from "../lib/dom.js";
 import { grouped } from "../lib/format.js";
 import { card, code, facts, heading, link, note, table } from "../lib/widgets.js";
-import { toChecksumAddress } from "../synod.js";
 import { historyCard } from "./history.js";
-
-/** Returns all names that stand for an address. An account comes before a node of the same name. @param {Network} network */
-export const addressBook = (network) => [...network.accounts ?? [], ...network.payees ?? []];
-
-/** @param {string} address @param {Network} network */
-export const nameOf = (address, network) => addressBook(network).find((a) => a.address === address)?.name;
-
-/** Replaces the known addresses in a ledger's message by their names. @param {string} text @param {World} world */
-export const withNames = (text, { network }) => text.replace(/\b[0-9a-f]{64}\b/g, (address) => nameOf(address, network) ?? address);
-
-/** Returns an address with its checksum, if the chain's programs take that form. @param {string} address @param {World} world */
-export const shownAddress = (address, { ledger }) => (ledger.checksum_addresses && /^[0-9a-f]{64}$/.test(address) ? toChecksumAddress(address) : address);
-
-/** @param {string} address @param {World} world */
-export function shortAddress(address, world) {
-  const shown = shownAddress(address, world);
-  return shown.length > 16 ? `${shown.slice(0, shown === address ? 8 : 12)}…${shown.slice(-4)}` : shown;
-}
-
-/** @param {string} address @param {World} world */
-export const accountLink = (address, world) => link("account", address, nameOf(address, world.network) ?? code(shortAddress(address, world)));
+import { accountLink, nameOf, shownAddress } from "./names.js";
 
 /** @param {Visit} visit @returns {Promise<Page>} */
 export async function accountPage(visit) {

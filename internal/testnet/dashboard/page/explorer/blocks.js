@@ -2,12 +2,15 @@
 import { find, ifAbsent } from "../lib/api.js";
 import { grouped, short, utc } from "../lib/format.js";
 import { bestNode } from "../lib/state.js";
-import { badge, card, code, heading, link, note, pager, table } from "../lib/widgets.js";
+import { badge, blockLink, card, code, heading, link, note, pager, table } from "../lib/widgets.js";
 
 const perPage = 15;
 
 /** @param {boolean} final */
 export const finality = (final) => (final ? badge("final", "good") : badge("not final yet", "selected"));
+
+/** Only the node that has given a block can say so, since another may have a rival at its height. @param {string} node @param {Header} block @param {Visit} visit */
+export const isFinalOn = (node, { height }, { state }) => height <= (state.nodes.find((n) => n.name === node)?.status.final ?? 0);
 
 /** @param {Header} header */
 export const proposerLink = ({ author, proposer = author }) => proposer && link("validators", proposer);
@@ -16,8 +19,8 @@ export const proposerLink = ({ author, proposer = author }) => proposer && link(
 async function blocksBetween(first, last, visit) {
   const all = [];
   while (first <= last) {
-    const { blocks } = (await find("chain", `${first}+${last - first + 1}`, visit)).value;
-    all.push(...blocks);
+    const { node, value: { blocks } } = await find("chain", `${first}+${last - first + 1}`, visit);
+    all.push(...blocks.map((block) => ({ ...block, final: isFinalOn(node, block, visit) })));
     first = (blocks.at(-1)?.height ?? last) + 1;
   }
   return all.reverse();
@@ -25,13 +28,13 @@ async function blocksBetween(first, last, visit) {
 
 /** Lists the blocks up to a height, or the newest. @param {Visit} visit @returns {Promise<Page>} */
 export async function blocksPage(visit) {
-  const { height, final = 0, oldest = 1 } = bestNode(visit.state).status;
+  const { height, oldest = 1 } = bestNode(visit.state).status;
   const last = Math.min(height, parseInt(visit.id) || height), first = Math.max(oldest, last - perPage + 1);
   const found = first <= last ? await find("headers", `${first}+${last - first + 1}`, visit).catch(ifAbsent) : undefined;
   const headers = new Map(found?.value?.map((header) => [header.hash, header])); // only these name the proposer
   const rows = (await blocksBetween(first, last, visit)).map((b) => ({
-    Height: link("block", b.height), Hash: code(short(b.hash)), Slot: b.slot, Time: utc(b.time), Proposer: proposerLink(headers.get(b.hash) ?? b),
-    Transactions: grouped(b.transfers.length), Bytes: grouped(b.body_bytes), Status: finality(b.height <= final),
+    Height: blockLink(b), Hash: code(short(b.hash)), Slot: b.slot, Time: utc(b.time), Proposer: proposerLink(headers.get(b.hash) ?? b),
+    Transactions: grouped(b.transfers.length), Bytes: grouped(b.body_bytes), Status: finality(b.final),
   }));
   const links = pager(first > oldest && link("blocks", first - 1, "← Older"), last < height && link("blocks", last + perPage, "Newer →"));
   return { content: [card(heading("Blocks", links), rows.length > 0 ? table(rows) : note("There are no blocks here."))], live: last === height };

@@ -5,7 +5,7 @@ import { parseExact } from "../lib/api.js";
 import { html } from "../lib/dom.js";
 import { grouped } from "../lib/format.js";
 import { code, facts, figure, grid, link } from "../lib/widgets.js";
-import { accountLink, nameOf, shortAddress, shownAddress } from "./accounts.js";
+import { accountLink, nameOf, shortAddress, shownAddress } from "./names.js";
 
 /** @typedef {{key: string, query?: string, value: unknown}} Entry */
 /** @typedef {{value: unknown, kind?: string}} Cell */

@@ -2,7 +2,7 @@
 import { html } from "../lib/dom.js";
 import { grouped } from "../lib/format.js";
 import { code, table } from "../lib/widgets.js";
-import { accountLink, nameOf } from "./accounts.js";
+import { accountLink, nameOf } from "./names.js";
 
 /** An event's values have no names. These are those of packages bank and staking, by a table that shows their use. */
 const labels = {

@@ -18,7 +18,7 @@ function decode(text) {
 export async function queryPage(visit) {
   const { id, ledger } = visit, { node, value: answer } = await find("query", id, visit), value = decode(answer.value);
   const [, name, separator] = id.match(/^([^/:@]*)@?(.?)/) ?? [], inTable = ledger.tables.includes(name);
-  const source = note(`Read on ${node} at `, answer.height > 0 ? link("block", answer.height, `block ${answer.height}`) : "the genesis", ".");
+  const source = note(`Read on ${node} at `, answer.height > 0 ? link("block", answer.height, `block ${answer.height}`, { node }) : "the genesis", ".");
   if (!inTable || separator === "/" || !Array.isArray(value.entries)) {
     const back = inTable && id !== name && link("query", name, `Table ${name}`);
     const key = id.slice(name.length + 1);

@@ -2,8 +2,8 @@
 import { find, ifAbsent } from "../lib/api.js";
 import { html } from "../lib/dom.js";
 import { short } from "../lib/format.js";
-import { badge, card, code, facts, heading, link } from "../lib/widgets.js";
-import { accountLink } from "./accounts.js";
+import { badge, blockLink, card, code, facts, heading } from "../lib/widgets.js";
+import { accountLink, readable } from "./names.js";
 import { finality } from "./blocks.js";
 import { eventTable } from "./events.js";
 
@@ -26,9 +26,10 @@ export async function transactionPage(visit) {
   const { node, value: status } = await find("tx", visit.id, visit), { hash, block, receipt, final = false } = status;
   const body = block && (await find("block", String(block.height), { ...visit, node }).catch(ifAbsent)); // it may be pruned
   const tx = body?.value.transfers.find((t) => t.hash === hash), fields = tx && Object.keys(tx).length > 1 && fieldsOf(tx, visit);
+  const reason = receipt?.reason ?? status.reason;
   const summary = facts({
-    Status: html("span", {}, outcome(status), ` on ${node}`), Failure: receipt?.failure, Reason: receipt?.reason ?? status.reason, Hash: code(hash),
-    Block: block && html("span", {}, link("block", block.height, block.height, { node }), " ", finality(final)),
+    Status: html("span", {}, outcome(status), ` on ${node}`), Failure: receipt?.failure, Reason: reason && readable(reason, visit), Hash: code(hash),
+    Block: block && html("span", {}, blockLink(block, block.height, { node }), " ", finality(final)),
     History: status.searched_from && `It may be in a block below ${status.searched_from}, which this node cannot search.`,
   });
   const events = eventTable(receipt?.events, visit);

@@ -10,19 +10,33 @@ export class Refusal extends Error {
   }
 }
 
+/** A request that the server has not answered, which says nothing about what was asked. */
+export class NoAnswer extends Error {}
+
+/** The server ends a look-up sooner, so only one that hangs takes so many milliseconds. */
+const readTimeout = 20_000;
+
 /** @param {unknown} error */
 export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
 
 /** @param {string} path @param {RequestInit} options */
 async function request(path, options) {
-  const response = await fetch(`api/${path}`, options);
-  const answer = await response.json();
+  let response, answer;
+  try {
+    response = await fetch(`api/${path}`, options);
+    answer = await response.json();
+  } catch (cause) {
+    throw new NoAnswer("the dashboard does not answer", { cause });
+  }
   if (!response.ok) throw new Refusal(answer.error, response.status);
   return answer;
 }
 
 /** @param {string} path @param {Record<string, string>} [query] @param {AbortSignal} [signal] */
-export const get = (path, query, signal) => request(`${path}?${new URLSearchParams(query)}`, { signal });
+export function get(path, query, signal) {
+  const timeout = AbortSignal.timeout(readTimeout);
+  return request(`${path}?${new URLSearchParams(query)}`, { signal: signal ? AbortSignal.any([signal, timeout]) : timeout });
+}
 
 /** @param {string} path @param {object} body */
 export const post = (path, body) => request(path, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });

@@ -19,6 +19,7 @@
  * @property {boolean} flags The arguments are the text of flags, which the server reads.
  * @property {boolean} canChangeFee A pending transaction can take another fee, as on every kvledger chain.
  * @property {string} content Orders of one sender share it if they differ at most in their node and fee.
+ * @property {boolean} movesNothing Its amount is 0.
  * @property {string} summary It lacks the fee.
  */
 
@@ -41,6 +42,7 @@
  * @property {"running" | "paused" | "down"} state
  * @property {number} group
  * @property {number} chain
+ * @property {boolean} short_fork
  * @property {boolean} silent
  * @property {string} [error]
  * @property {Status} status
@@ -90,7 +92,8 @@
 
 /**
  * @typedef {{rule: string, held?: string[], condition: string}} Wait
- * @typedef {{micros: number, kind: string, name: string, member?: string, round?: number, held?: string[], detail?: string}} Step
+ * @typedef {{micros: number, kind: string, name: string, member?: string, round?: number, held?: string[], detail?: string,
+ *   about?: "rival" | "unknown"}} Step The page sets about, if the step may concern another block than the one shown.
  * @typedef {{node: string, self: string, steps: ?Step[], waits: ?Wait[], partial?: boolean, dropped?: number, note?: string}} Lane
  */
 
@@ -98,7 +101,8 @@
  * @typedef {Node | string | number | false | null | undefined} Content What an element can hold; the last three are left out.
  * @typedef {{state: State, network: Network, ledger: Ledger}} World
  * @typedef {World & {id: string, params: URLSearchParams, node: string, signal: AbortSignal}} Visit The request for a page.
- * @typedef {{content: Content[], live?: boolean, redirect?: string}} Page A live page is loaded again and again.
+ * @typedef {{content: Content[], live?: boolean, redirect?: string, pinned?: string}} Page A live page is loaded again and again.
+ *   pinned replaces an address that could later name something else.
  */
 
 export {};

@@ -7,6 +7,16 @@ export const address = (page, id, params) => `#/${page}/${encodeURIComponent(id)
 /** @param {string} page @param {string | number} id @param {Content} label @param {Record<string, string>} [params] */
 export const link = (page, id, label = id, params) => html("a", { href: address(page, id, params) }, label);
 
+/**
+ * Returns the address of a block's page. Only the hash tells a block from its rivals. The height says where
+ * to look for it, and what has taken its place if it is abandoned.
+ * @param {{hash: string, height: number}} block @param {Record<string, string>} [params]
+ */
+export const blockAddress = ({ hash, height }, params) => address("block", hash, { ...params, height: String(height) });
+
+/** @param {{hash: string, height: number}} block @param {Content} label @param {Record<string, string>} [params] */
+export const blockLink = (block, label = block.height, params) => html("a", { href: blockAddress(block, params) }, label);
+
 /** @param {Content} text */
 export const code = (text) => html("code", {}, text);
 
@@ -34,6 +44,10 @@ const present = (content) => Boolean(content) || content === 0;
 /** Lists named values, without the empty ones. @param {Record<string, Content>} values */
 export const facts = (values) => html("dl", { class: "facts" },
   ...Object.entries(values).flatMap(([name, value]) => (present(value) ? [html("dt", {}, name), html("dd", {}, value)] : [])));
+
+/** Shows named values in a line, if there are any. @param {Record<string, Content>} values */
+export const pairs = (values) => Object.keys(values).length > 0 && html("div", { class: "pairs" },
+  ...Object.entries(values).map(([name, value]) => html("span", {}, html("span", { class: "quiet" }, `${name} `), value)));
 
 /** Makes a table from the names of its columns and the cells of its rows. @param {string[]} columns @param {Content[][]} rows */
 export const grid = (columns, rows) => html("table", {},

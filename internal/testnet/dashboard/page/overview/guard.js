@@ -18,22 +18,35 @@ import { receiptOf } from "./receipts.js";
 export class Guard {
   /** @type {Reply | undefined} */
   reply;
-  /** The text of the newest result when it was last brought into view. */
+  /** The payment that the last click was about. @type {Payment | undefined} */
+  #watched;
+  /** What the result looked like when it was last brought into view. */
   #revealed = "";
+  /** The page has been loaded during a payment, and the user has not moved yet. */
+  #resuming = false;
 
   /** @param {World} world */
   constructor(world) {
     this.world = world;
-    this.payments = new Payments(world.network.genesis ?? "", () => this.#drawChange());
+    this.payments = new Payments(world.network.genesis ?? "", () => this.draw());
+    this.#watched = this.payments.list.find(({ state }) => state === "unchecked" || state === "open");
+    this.#resuming = this.#watched !== undefined;
+    for (const move of ["wheel", "pointerdown", "keydown", "hashchange"]) addEventListener(move, () => this.#stopResuming(), { once: true });
     byId("send").oninput = () => {
       this.reply = undefined;
-      this.draw();
+      this.#drawList();
     };
     byId("sent").onclick = (event) => {
       const order = this.reply?.offer?.order;
       // The first half of a double click on Send may have moved this button under the pointer.
       if (order && event.target instanceof HTMLButtonElement && !isRepeatedClick(event)) this.#handle(() => this.#pay(order));
     };
+  }
+
+  #stopResuming() {
+    if (!this.#resuming) return;
+    this.#resuming = false;
+    this.#revealed = this.#look();
   }
 
   /** @param {() => Order} read Throws if an input is wrong. */
@@ -47,47 +60,64 @@ export class Guard {
     const equal = earlier.filter((payment) => payment.order.content === order.content);
     const amendable = equal.find((payment) => isPending(payment) && (order.canChangeFee || payment.order.fee === order.fee));
     if (amendable && this.payments.amend(amendable, order)) {
-      const fee = order.fee ? ` with the fee ${order.fee}` : "";
-      return { text: `The pending transaction goes on through ${order.node}${fee}. It runs only once.`, tone: "quiet", about: amendable };
+      this.#watched = amendable;
+      return undefined; // Its receipt shows what the node answers.
     }
     const repeated = amendable ?? equal.find((payment) => !isPending(payment));
     if (repeated) return { text: "You have sent this already.", tone: "warn", offer: { order, button: "Send again" }, about: repeated };
-    if (!earlier.some(isPending)) return this.#pay(order);
-    const text = `Not sent yet: an earlier transaction of ${order.from.name} was pending, and this one does not replace it.`;
-    return { text, tone: "warn", offer: { order, button: "Send as well" } };
+    const waits = earlier.some(isPending);
+    const doubts = [
+      waits && `an earlier transaction of ${order.from.name} was pending, and this one does not replace it`,
+      order.movesNothing && "the amount is 0, and the fee is charged all the same",
+    ].filter(Boolean);
+    if (doubts.length === 0) return this.#pay(order);
+    return { text: `Not sent yet: ${doubts.join("; ")}.`, tone: "warn", offer: { order, button: waits ? "Send as well" : "Send anyway" } };
   }
 
   /** @param {Order} order @returns {undefined} */
   #pay(order) {
     this.payments.add(order);
+    this.#watched = this.payments.list[0];
   }
 
   /** Replaces the last reply by what a click leads to. @param {() => Reply | undefined} step */
   #handle(step) {
+    this.#watched = undefined;
     try {
       this.reply = step();
     } catch (error) {
       this.reply = { text: messageOf(error), tone: "bad" };
     }
-    this.draw();
+    this.#watched ??= this.reply?.about;
+    this.#drawList();
     this.#reveal();
   }
 
   /** Keeps a result in view as it grows, unless the user has scrolled away from it. */
-  #drawChange() {
-    const inView = byId("sent").getBoundingClientRect().top < innerHeight;
-    this.draw();
-    const changed = this.#revealed !== "" && this.#revealed !== byId("sent").firstElementChild?.textContent;
-    if (inView && changed) this.#reveal();
+  draw() {
+    const { top, bottom } = byId("sent").getBoundingClientRect(), inView = top < innerHeight && bottom > 0;
+    this.#drawList();
+    const follows = this.#resuming || (inView && this.#revealed !== "");
+    if (follows && this.#revealed !== this.#look()) this.#reveal();
+  }
+
+  /** Returns the receipt that the user waits for, and the reply. The reply comes last, and so wins if there is no room for both. */
+  #results() {
+    const receipt = this.#watched && byId("sent").querySelectorAll(".payment")[this.payments.list.indexOf(this.#watched)];
+    return [receipt, this.reply && byId("sent").firstElementChild].filter((element) => element instanceof Element);
+  }
+
+  /** After a load, the cards above the form still grow, so the place counts too. */
+  #look() {
+    return [...this.#results().map((element) => element.textContent), this.#resuming ? byId("sent").offsetTop : ""].join("");
   }
 
   #reveal() {
-    const newest = byId("sent").firstElementChild;
-    newest?.scrollIntoView({ block: "nearest" });
-    this.#revealed = newest?.textContent ?? "";
+    for (const element of this.#results()) element.scrollIntoView({ block: "nearest" });
+    this.#revealed = this.#look();
   }
 
-  draw() {
+  #drawList() {
     if (this.reply?.about?.state === "refused") this.reply = undefined;
     const { reply } = this, offer = reply?.offer;
     patch(byId("sent"),

@@ -2,7 +2,7 @@
 import { byId, html, patch } from "../lib/dom.js";
 import { short } from "../lib/format.js";
 import { healthOf, known, partitioned } from "../lib/state.js";
-import { badge, code, link, table } from "../lib/widgets.js";
+import { badge, blockLink, code, table } from "../lib/widgets.js";
 
 // A protocol has leaders or votes once it has shown any. Their columns then stay between rounds.
 const has = { leaders: false, votes: false };
@@ -34,7 +34,7 @@ export function drawNodes(state, controls) {
       State: html("span", { title: conditions?.map((c) => c.cause).join("\n") }, badge(...healthOf(node)), split && html("small", { class: "quiet" }, ` side ${group + 1}`)),
       Height: known(node) && status.height,
       Final: status.final,
-      Tip: status.height > 0 && link("block", status.tip, code(short(status.tip))),
+      Tip: status.height > 0 && blockLink({ hash: status.tip, height: status.height }, code(short(status.tip))),
       Round: !silent && consensus.quorum > 0 && consensus.round,
       Leader: !silent && has.leaders && (consensus.leader || "–"),
       Votes: !silent && has.votes && (countVotes(consensus) || "–"),

@@ -57,8 +57,8 @@ function draw({ id, title, now, low, high, series }, width) {
       svg("path", { d: [top, (top + bottom) / 2, bottom].map((y) => `M${left} ${y}H${right}`).join("") }),
       svg("text", { class: "axis", x: left - 6, y: top + 4 }, high),
       svg("text", { class: "axis", x: left - 6, y: bottom + 2 }, low),
-      svg("text", { class: "axis start", x: left, y: bottom + 15 }, `${Math.round(span / 1000)} s ago`),
-      svg("text", { class: "axis", x: right, y: bottom + 15 }, "now"),
+      svg("text", { class: "axis start ago", x: left, y: bottom + 15 }, `${Math.round(span / 1000)} s ago`),
+      svg("text", { class: "axis ago", x: right, y: bottom + 15 }, "now"),
       ...series.map(({ tone, values }) => svg("path", { class: `series ${tone}`, d: line(values) })),
       ...faultMarks(xs, width)));
 }

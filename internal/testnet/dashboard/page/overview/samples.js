@@ -1,7 +1,7 @@
 // The history behind the plots. The tab's storage carries it over a reload.
 
 /** @import { NodeState, State } from "../lib/types.js" */
-import { bestNode, partitioned } from "../lib/state.js";
+import { bestNode, partitioned, stateAgeMax } from "../lib/state.js";
 
 /**
  * @typedef {object} Sample
@@ -12,6 +12,7 @@ import { bestNode, partitioned } from "../lib/state.js";
  * @property {number} throughput moving average
  * @property {number} latency moving average; NaN without transactions
  * @property {{text: string, tone: string}[]} faults that began or ended since the sample before
+ * @property {boolean} [gap] It has no figures, and stands for a time in which the page has seen nothing.
  */
 
 const keptMillis = 120_000, averagedMillis = 4_000;
@@ -21,6 +22,12 @@ export let samples = [];
 
 /** @type {State | undefined} */
 let previous;
+let interrupted = false;
+
+/** Says that the page is missing what happens, so that the plots draw nothing up to the next sample. */
+export function interruptSamples() {
+  interrupted = true;
+}
 
 /** @param {NodeState} node */
 const liveness = ({ state, silent }) => (state !== "running" ? state : silent ? "silent" : "back");
@@ -47,18 +54,27 @@ function restore(state) {
     if (stored?.network !== networkOf(state) || Math.abs(state.millis - stored.previous.millis) > keptMillis) return;
     samples = JSON.parse(stored.samples, (_, value) => value ?? NaN); // JSON writes NaN as null
     previous = stored.previous;
+    interrupted ||= stored.interrupted;
   } catch {
     // Without usable storage, the plots begin anew.
   }
 }
 
 addEventListener("pagehide", () => {
-  if (previous) sessionStorage.setItem("plots", JSON.stringify({ network: networkOf(previous), previous, samples: JSON.stringify(samples) }));
+  if (previous) sessionStorage.setItem("plots", JSON.stringify({ network: networkOf(previous), previous, interrupted, samples: JSON.stringify(samples) }));
 });
+
+/** Ends the lines, and forgets the last state. What differs from it may have changed at any time, or by a restart. @param {State} last */
+function addGap({ millis, nodes }) {
+  samples.push({ millis, gap: true, heights: nodes.map(() => NaN), included: 0, seconds: 0, throughput: NaN, latency: NaN, faults: [] });
+  previous = undefined;
+}
 
 /** @param {State} state */
 export function addSample(state) {
   if (!previous) restore(state);
+  if (previous && (interrupted || state.millis - previous.millis > stateAgeMax)) addGap(previous);
+  interrupted = false;
   const { millis, nodes } = state, before = previous ?? state;
   let { included, seconds } = samples.at(-1) ?? { included: 0, seconds: 0 };
   nodes.forEach(({ totals }, i) => {
@@ -67,7 +83,8 @@ export function addSample(state) {
     included += totals.included - old.totals.included;
     seconds += totals.seconds - old.totals.seconds;
   });
-  const base = samples.findLast((s) => s.millis <= millis - averagedMillis) ?? samples[0] ?? { millis, included, seconds };
+  const unbroken = samples.slice(samples.findLastIndex((s) => s.gap) + 1);
+  const base = unbroken.findLast((s) => s.millis <= millis - averagedMillis) ?? unbroken[0] ?? { millis, included, seconds };
   samples = [...samples.filter((s) => s.millis > millis - keptMillis), {
     millis, included, seconds, heights: nodes.map((n) => (n.silent ? NaN : n.status.height)), faults: faultsBetween(before, state),
     throughput: (1000 * (included - base.included)) / (millis - base.millis), latency: (seconds - base.seconds) / (included - base.included),

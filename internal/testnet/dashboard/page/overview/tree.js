@@ -2,7 +2,7 @@
 /** @import { Placed } from "./arrange.js" */
 import { byId, patch, svg } from "../lib/dom.js";
 import { short } from "../lib/format.js";
-import { address } from "../lib/widgets.js";
+import { blockAddress } from "../lib/widgets.js";
 import { arrange, visibleHeights } from "./arrange.js";
 
 const column = 80, row = 60, width = 62, height = 38;
@@ -10,7 +10,7 @@ const column = 80, row = 60, width = 62, height = 38;
 /** @param {Placed} block @param {number} x @param {number} y */
 function box({ hash, kind, holders, height: number }, x, y) {
   const tip = holders.length > 0;
-  return svg("a", { class: tip ? `${kind} tip` : kind, href: number > 0 && kind !== "abandoned" && address("block", hash), transform: `translate(${x} ${y})` },
+  return svg("a", { class: tip ? `${kind} tip` : kind, href: number > 0 && blockAddress({ hash, height: number }), transform: `translate(${x} ${y})` },
     svg("title", {}, `Block ${number}, ${kind}${tip ? `, tip of ${holders.join(", ")}` : ""}`),
     svg("rect", { width, height, rx: 8 }),
     svg("text", { class: "strong", x: width / 2, y: 17 }, number || "genesis"),

@@ -1,7 +1,7 @@
 // The form that sends a transaction.
 
 /** @import { Field, NamedAccount, World } from "../lib/types.js" */
-import { addressBook } from "../explorer/accounts.js";
+import { addressBook } from "../explorer/names.js";
 import { namesValidator } from "../explorer/staking.js";
 import { byId, fieldById, html, patch } from "../lib/dom.js";
 import { contentOf } from "./content.js";
@@ -61,6 +61,7 @@ function showAction(world, accounts) {
     return {
       id: crypto.randomUUID(), through, node: world.state.nodes[through].name, from, action, args, fee: fee?.read(),
       flags, canChangeFee: Boolean(world.ledger.actions), content: contentOf(action, typed, addressBook(world.network)),
+      movesNothing: typed.some(({ label, text }) => /^amount$/i.test(label) && /^0+$/.test(text)),
       summary: [`${action}: from ${from.name}`, ...typed.map(({ label, text }) => `${label} ${text}`)].join(", "),
     };
   };

@@ -16,8 +16,9 @@ const detailedMax = 10; // lanes; beyond that, received votes and their curves w
 export function legend(lanes) {
   const order = ["proposal", "vote", "timeout", "rule", "block"];
   const steps = order.flatMap((kind) => lanes.flatMap((lane) => lane.steps ?? []).filter((s) => s.kind === kind));
-  const names = new Map([["rule", "rule fired"], ["timeout", "timer expired"], ["block", "block selected"]]);
-  const entries = new Map(steps.map((s) => [names.get(s.kind) ?? s.name, toneOf(s)]));
+  const names = new Map([["rule", "rule fired"], ["timeout", "timer expired"], ["block", "block selected"],
+    ["rival", "rival block selected"], ["unknown", "later block selected"]]);
+  const entries = new Map(steps.map((s) => [names.get(s.about ?? s.kind) ?? s.name, toneOf(s)]));
   return html("p", { class: "legend" }, ...[...entries].map(([name, tone]) => html("span", { class: tone }, name)));
 }
 

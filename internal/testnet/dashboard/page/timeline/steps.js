@@ -10,10 +10,25 @@ const votes = [];
 export const isMessage = ({ kind }) => kind === "proposal" || kind === "vote";
 
 /** Returns the class that colours a step. @param {Step} step */
-export function toneOf({ kind, name }) {
+export function toneOf({ kind, name, about }) {
+  if (about) return about === "rival" ? "fork" : "quiet";
   if (kind !== "vote") return kind === "proposal" ? "hue0" : ["block", "timeout", "rule"].find((k) => k === kind) ?? "host";
   if (!votes.includes(name)) votes.push(name);
   return `hue${1 + (votes.indexOf(name) % 4)}`;
+}
+
+/**
+ * A node records by height, so its steps may select several blocks. This marks those that are about a rival of the given
+ * block. A step that has passed over the height names no block, and may be about either.
+ * @param {Lane[]} lanes @param {string} [hash] The default is the first that a node has selected. @returns {Lane[]}
+ */
+export function markRivals(lanes, hash) {
+  const selected = lanes.flatMap((lane) => lane.steps ?? []).filter((s) => s.kind === "block" && s.detail).map((s) => s.detail);
+  const shown = hash ?? selected[0];
+  if (selected.every((other) => other === shown)) return lanes;
+  /** @param {Step} step @returns {Step} */
+  const marked = (step) => (step.kind !== "block" || step.detail === shown ? step : { ...step, about: step.detail ? "rival" : "unknown" });
+  return lanes.map((lane) => ({ ...lane, steps: lane.steps?.map(marked) ?? null }));
 }
 
 /** These rules also fire when all is well, which their names deny. Programs use the names, so only the page replaces them. */
@@ -46,7 +61,7 @@ export function describe(step, { self }) {
   if (isMessage(step)) return member === self ? `sent ${name}, round ${round}` : `received ${name} of ${member}, round ${round}`;
   if (kind === "rule") return `fired ${ruleLabel(name)}`;
   if (kind === "timeout") return `fired ${ruleLabel(name)}, as ${detail} expired`;
-  if (kind === "block") return `${name} ${detail ? `block ${short(detail)}` : "a later block"}`;
+  if (kind === "block") return `${name} ${detail ? `${step.about ? "the rival " : ""}block ${short(detail)}` : "a later block"}`;
   if (name === "round") return `entered round ${round}${member ? `, led by ${member}` : ""}`;
   return [hostEvents.get(name) ?? name, member, detail].filter(Boolean).join(": ");
 }
