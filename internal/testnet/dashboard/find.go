@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -23,9 +22,6 @@ const (
 	lookUpTimeout = 5 * time.Second  // at one node
 	findTimeout   = 15 * time.Second // at all; below the server's limit
 )
-
-// hexAddress matches each spelling of an address that is a key. Other addresses may depend on their case.
-var hexAddress = regexp.MustCompile(`^(?i)(0x)?[0-9a-f]{64}$`)
 
 // found is the result of a look-up. It is text, because JavaScript would round large numbers.
 type found struct {
@@ -79,11 +75,17 @@ func (d *Dashboard) find(r *http.Request) (found, error) {
 // Where addresses are keys, every hash is such an account.
 func (d *Dashboard) isMistypedHash(id string, answer json.RawMessage) bool {
 	var account api.Account
-	if new(chain.Hash).UnmarshalText([]byte(strings.ToLower(id))) != nil || json.Unmarshal(answer, &account) != nil {
+	if _, ok := asHash(id); !ok || json.Unmarshal(answer, &account) != nil {
 		return false
 	}
 	named := slices.ContainsFunc(slices.Concat(d.config.Accounts, d.config.Payees), func(a Account) bool { return a.Address == account.Address })
 	return !named && account.Balance == 0 && account.Next == 0
+}
+
+// asHash returns the usual spelling of a text, and whether that is a hash or a key in hexadecimal.
+func asHash(text string) (string, bool) {
+	text = strings.TrimPrefix(strings.ToLower(text), "0x")
+	return text, new(chain.Hash).UnmarshalText([]byte(text)) == nil
 }
 
 // routeOf returns the node's route for a look-up. The page can reach no other.
@@ -101,8 +103,8 @@ func routeOf(kind, id string) (string, error) {
 		if id == "" || len(id) > queryBytesMax {
 			return "", invalid("the search has %d bytes, want a height, hash, account or key of 1 to %d", len(id), queryBytesMax)
 		}
-		if kind == "account" && hexAddress.MatchString(id) {
-			id = strings.TrimPrefix(strings.ToLower(id), "0x")
+		if key, ok := asHash(id); ok && kind == "account" { // an address that is no key may depend on its case
+			id = key
 		}
 		return "/" + kind + "/" + strings.ReplaceAll(url.PathEscape(id), ".", "%2E"), nil // ".." must not move up
 	}
