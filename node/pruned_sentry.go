@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -26,11 +27,28 @@ func (p *pruning) strandedAsSentry(tx *stm.Tx) bool {
 			own += epoch.WeightOf(key)
 		}
 	}
-	if 2*own > epoch.Total() { // a majority's chain is no private fork
+	if 2*max(own, p.recentWeight(tx)) > epoch.Total() { // a majority's chain is no private fork
 		return false
 	}
 	const doubted = true // a sentry is there to keep strangers from its validator
 	return p.prevail(tx, ahead, slices.DeleteFunc(p.followedWith(tx, ahead), isPrivate), doubted)
+}
+
+// recentWeight returns the weight of the authors of the selected blocks of the last K slots. No peer can have
+// pruned the successors of those blocks.
+func (p *pruning) recentWeight(tx *stm.Tx) (weight uint64) {
+	forks := p.cfg.Engine.Forks
+	if forks == nil {
+		return 0
+	}
+	epoch, fragment, counted := p.view.Epoch(tx), p.view.fragment(tx), map[sign.PublicKey]bool{}
+	for i := fragment.Len() - 1; i >= 0 && !p.isOld(tx, fragment.At(i).Tip()); i-- {
+		if author := forks.Author(fragment.At(i)); !counted[author] {
+			counted[author] = true
+			weight += epoch.WeightOf(author)
+		}
+	}
+	return weight
 }
 
 // oldestFor returns the height that this node names to a peer as that of its oldest block. A stranded

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -35,5 +36,21 @@ func TestOnlyMostTrustedPeersStrandASentry(t *testing.T) {
 			oldest := rigQuery(r, func(tx *stm.Tx) chain.BlockNo { return n.pruning.oldestFor(tx, "v0") })
 			r.Zero(oldest, "%s: the validator shares no recent block, and may need old ones", c.name)
 		}
+	})
+}
+
+func TestSentryWithRecentBlocksOfAMajorityIsNotStranded(t *testing.T) {
+	runRig(t, func(r *rig) {
+		n := r.open(forking, dialling("a"), func(s *settings) { s.PrivatePeers = []p2p.PeerID{"v0"} })
+		follows(n, "a", "v0")
+		r.pruned(n, "a")
+		for author := range byte(3) {
+			r.True(rigQuery(r, n.pruning.strandedAsSentry), "%d of four validators have made its blocks", author)
+			r.sleep(r.genesis.SlotLength)
+			r.grow(n, blockAfter(rigQuery(r, n.view.Tip), r.genesis.SlotAt(env.Now(r.ctx)), "", author))
+		}
+		r.False(rigQuery(r, n.pruning.strandedAsSentry))
+		r.sleep(10 * r.genesis.SlotLength)
+		r.True(rigQuery(r, n.pruning.strandedAsSentry), "the blocks are old")
 	})
 }
