@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -69,19 +70,38 @@ func (pr *proposer) screenPending(ctx context.Context, entries []mempool.Entry[a
 	if err != nil || len(pending) == 0 {
 		return 0, err
 	}
+	// Each part is tried at the newest tip. The chain may release an older state during a long audit, and
+	// a failed read would stop the node.
+	var rejected []mempool.Rejection
+	for part := range slices.Chunk(pending, auditCount) {
+		refused, err := pr.screenAtTip(ctx, part)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return 0, err
+		}
+		rejected = append(rejected, refused...)
+	}
+	if len(rejected) == 0 {
+		return 0, nil
+	}
+	return len(rejected), pr.settle(ctx, execution.Draft{Err: rejected[0].Err, Rejected: rejected})
+}
+
+// screenAtTip returns the entries that fail alone in the next block. If none does, it evicts those that the
+// ledger leaves out.
+func (pr *proposer) screenAtTip(ctx context.Context, pending []mempool.Entry[any]) ([]mempool.Rejection, error) {
 	b, err := stm.Query(ctx, pr.nextBuilder)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	if _, err := b.Try(); err != nil {
 		pr.noteSound(ctx, b, pending[0])
-		return 0, pr.settle(ctx, execution.Draft{Err: b.Local}) // a refusal would say nothing about a transaction
+		return nil, pr.settle(ctx, execution.Draft{Err: b.Local}) // a refusal would say nothing about a transaction
 	}
 	switch rejected := b.Refused(pending); {
 	case b.Local != nil:
-		return 0, pr.settle(ctx, execution.Draft{Err: b.Local})
+		return nil, pr.settle(ctx, execution.Draft{Err: b.Local})
 	case len(rejected) > 0:
-		return len(rejected), pr.settle(ctx, execution.Draft{Err: rejected[0].Err, Rejected: rejected})
+		return rejected, nil
 	}
 	if pr.cfg.Engine.Idle > 0 { // only then does the diagnoser ask
 		omitted := map[chain.Hash]bool{}
@@ -92,7 +112,7 @@ func (pr *proposer) screenPending(ctx context.Context, entries []mempool.Entry[a
 			pr.noteSound(ctx, b, pending[i])
 		}
 	}
-	return 0, pr.evictOmitted(ctx, b, pending)
+	return nil, pr.evictOmitted(ctx, b, pending)
 }
 
 // soundTx is a transaction in which an audit has found no fault, and the tip on which it was tried.

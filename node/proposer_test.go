@@ -33,6 +33,19 @@ func TestAuditRejectsWhatNoBlockCanHold(t *testing.T) {
 	})
 }
 
+func TestLongAuditReachesItsLastPart(t *testing.T) {
+	runRig(t, func(r *rig) {
+		n := r.open()
+		for i := range auditCount {
+			r.NoError(n.pool.Offer(r.ctx, fmt.Append(nil, "good", i)))
+		}
+		r.NoError(n.pool.Offer(r.ctx, []byte("poison")))
+		r.audit(n)
+		r.Len(r.pending(n), auditCount)
+		r.NotContains(r.pending(n), "poison")
+	})
+}
+
 func TestOnlyATransactionThatPassesAnAuditIsOwedABlock(t *testing.T) {
 	runRig(t, func(r *rig) {
 		n := r.open(func(c *settings) { c.Engine.Idle = time.Hour })
