@@ -194,7 +194,7 @@ func (p *interruptedPayer) pay(s step) string {
 	path := p.begin(s, p.bob())
 	p.count++
 	p.paid += p.amount
-	p.shows("#sent .payment", fmt.Sprintf(`^[^|]*amount %d(, fee \d+)?[0-9a-f]{8} (succeeded|included) in block`, p.amount))
+	p.shows("#sent .payment", fmt.Sprintf(`^[^|]*amount %d(, fee (50|11))?[0-9a-f]{8} (succeeded|included) in block`, p.amount))
 	if p.hasSchema {
 		p.shows("#arguments small", "address")
 	}

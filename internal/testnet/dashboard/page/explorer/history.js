@@ -31,12 +31,18 @@ function failureOf({ tx, receipt: { failure, reason } }, visit) {
   return html("div", {}, badge("failed", "bad"), ` ${readable(reason || failure, visit)}`, pairs(Object.fromEntries(fields)));
 }
 
+/** Explains the item that stands for the events which a block has lost. @param {HistoryItem} item */
+function lossOf({ tx, receipt: { events } }) {
+  if (tx || !events?.some(({ kind }) => kind === "truncated")) return undefined;
+  return note("This block has lost events, so a payment may be missing here.");
+}
+
 /** The history has only final blocks, so a height names one. @param {HistoryItem} item @param {Visit} visit */
 function rowOf(item, visit) {
   const { height, time, tx, action, from, receipt } = item;
   return {
     Block: link("block", height, height, { node: visit.node }), Time: utc(time), Transaction: tx && link("tx", tx, code(short(tx))), Action: action,
-    From: from && accountLink(from, visit), Result: failureOf(item, visit),
+    From: from && accountLink(from, visit), Result: failureOf(item, visit) ?? lossOf(item),
     Events: eventLines(receipt.events, visit),
   };
 }

@@ -57,7 +57,10 @@ const reportingFetch = (order, onAnswer) => async (url, options) => {
   const isOwn = String(url).endsWith("/tx") && JSON.parse(String(options?.body)).tx === signedFor(order);
   const response = await fetch(url, options);
   const isPassing = response.status >= 500 || [408, 429].includes(response.status);
-  if (isOwn && !isPassing) onAnswer?.(response.ok ? undefined : (await response.clone().json()).error);
+  if (isOwn && !isPassing) {
+    const refusal = response.ok ? undefined : (await response.clone().json()).error;
+    onAnswer?.(refusal?.startsWith("included") ? undefined : refusal); // A node that has it in a block can follow it.
+  }
   return response;
 };
 
