@@ -45,7 +45,9 @@
 //     round, and no filter on the steps of relayed votes.
 //   - Votes of later rounds, and beyond the next period, wait unverified in a bounded buffer for each
 //     peer. The host fetches only the blocks of the frozen and the staged value.
-//   - Timeouts follow host.Epoch.Timeout and ProposalDelay. A round can be idle.
+//   - Timeouts follow host.Epoch.Timeout and ProposalDelay. A round can be idle. Since members' timeouts may
+//     differ, filtering ends once a third of the weight has soft-voted alike, and at once in an odd
+//     period with a pinned value.
 //   - An equivocating proposer is ignored. A soft bundle that starts a period pins its value.
 //   - Only the proposers of period 0 have a balance lookback. The seeds of committees, and in version 0
 //     of proposers, start afresh with each change of members, and depend on the keys and weights of

@@ -2,6 +2,7 @@ package algorand
 
 import (
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -87,12 +88,10 @@ func ruleFiltering() rule.Rule[*state] {
 	return rule.Upon("Filtering",
 		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("propose step", s.step.Get(tx) == propose) &&
-				tx.Given("filter timeout", s.timer.Expired(tx))
+				tx.Given("filter timeout", s.timer.Expired(tx) || s.filteredByOthers(tx))
 		},
 		func(tx *rule.Tx, s *state) {
-			if v := s.pinned.Get(tx); !v.isBottom() {
-				s.broadcast(tx, soft, v)
-			} else if v = s.best(tx); !v.isBottom() && (v.Period == s.period.Get(tx) || s.carriedOver(tx, v)) {
+			if v := s.softValue(tx); !v.isBottom() {
 				s.broadcast(tx, soft, v)
 			} else if s.prolongFilter(tx) {
 				return
@@ -100,6 +99,29 @@ func ruleFiltering() rule.Rule[*state] {
 			s.step.Set(tx, cert)
 			s.armTimers(tx)
 		})
+}
+
+// softValue returns the value that the replica would soft-vote for now, or bottom.
+func (s *state) softValue(tx *rule.Tx) value {
+	if v := s.pinned.Get(tx); !v.isBottom() {
+		return v
+	}
+	if v := s.best(tx); v.Period == s.period.Get(tx) || s.carriedOver(tx, v) {
+		return v
+	}
+	return value{}
+}
+
+// filteredByOthers reports whether a third of the weight has soft-voted as this replica would. The filter
+// timeout of a correct member has then passed. To wait for a longer one of its own could only make the
+// replica miss that member's deadline.
+func (s *state) filteredByOthers(tx *rule.Tx) bool {
+	at, third := s.at(tx, soft), uint64(consensus.OneThird(s.epoch.Members.Total()))
+	if !s.timer.Armed(tx) || s.votes.WeightAny(tx, at) < third {
+		return false
+	}
+	own := s.softValue(tx)
+	return s.votes.WeightWhere(tx, at, func(v vote) bool { return v.Value == own }) >= third
 }
 
 // ruleCertifying cert-votes for a committable value (abft-broadcast-rules-certifying). That is a

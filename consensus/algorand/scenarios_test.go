@@ -125,6 +125,39 @@ func TestRecoveryVotesFollowWhatIsKnown(t *testing.T) {
 	})
 }
 
+func TestFilteringEndsOnceAThirdHasVotedAlike(t *testing.T) {
+	for _, alike := range []bool{false, true} {
+		eachMode(t, func(p *player) {
+			x, _ := p.block(0, "x")
+			p.hear(p.bundleOf(0, next, x.Value)...)
+			p.hear(p.bundleOf(1, next, x.Value)...)
+			theirs := value{Period: 2}
+			if alike {
+				theirs = x.Value
+			}
+			p.hear(p.voteOf(1, 2, soft, theirs))
+			require.False(t, p.voted(2, soft, x.Value), "three tenths may be faulty")
+			p.hear(p.voteOf(2, 2, soft, theirs))
+			require.Equal(t, alike, p.voted(2, soft, x.Value))
+		})
+	}
+}
+
+func TestOnlyEvenPeriodsWaitWithAPinnedValue(t *testing.T) {
+	eachMode(t, func(p *player) {
+		x, _ := p.block(0, "x")
+		p.hear(p.bundleOf(0, next, x.Value)...)
+		p.Wait(time.Millisecond)
+		require.True(t, p.voted(1, soft, x.Value))
+
+		p.hear(p.bundleOf(1, next, x.Value)...)
+		p.Wait(time.Millisecond)
+		require.False(t, p.voted(2, soft, x.Value), "a bundle for bottom may still come")
+		p.Wait(time.Minute)
+		require.True(t, p.voted(2, soft, x.Value))
+	})
+}
+
 // A reproposal's seed is not checked at admission, so it must not win on priority alone.
 func TestReproposalNeedsABundle(t *testing.T) {
 	for _, bundled := range []bool{false, true} {

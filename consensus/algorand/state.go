@@ -115,6 +115,11 @@ func (s *state) broadcast(tx *rule.Tx, one step, v value) {
 // waits for it, so it grows only as far as proposals need, whose blocks may come later. In odd periods
 // it grows only if no proposal has come: members measure different delays, and the filter of one may
 // outlast another's deadline.
+//
+// An odd period that begins with a pinned value has no filter timeout, since no proposal can change the
+// vote. Otherwise a member whose configured timeout is three times another's would vote after that one's
+// deadline in every period, because both grow alike. filteredByOthers prevents that only if the quick
+// members have a third of the weight. Even periods still wait, for a bundle that unpins.
 const filterDivisor = 4
 
 // proposalWait returns how long proposals need, with a margin.
@@ -141,6 +146,8 @@ func (s *state) armTimers(tx *rule.Tx) {
 	switch {
 	case at.Step == propose && at.Period == 0:
 		s.timer.Arm(tx, max(least/filterDivisor, proposals))
+	case at.Step == propose && at.Period%2 == 1 && !s.pinned.Get(tx).isBottom():
+		s.timer.Arm(tx, 0)
 	case at.Step == propose && at.Period%2 == 1:
 		s.timer.Arm(tx, least/2)
 	case at.Step == propose:
