@@ -114,14 +114,13 @@ func (s *state) softValue(tx *rule.Tx) value {
 
 // filteredByOthers reports whether a third of the weight has soft-voted as this replica would. The filter
 // timeout of a correct member has then passed. To wait for a longer one of its own could only make the
-// replica miss that member's deadline.
+// replica miss that member's deadline. The votes of a drawn committee have credentials, and do not count.
 func (s *state) filteredByOthers(tx *rule.Tx) bool {
 	at, third := s.at(tx, soft), uint64(consensus.OneThird(s.epoch.Members.Total()))
 	if !s.timer.Armed(tx) || s.votes.WeightAny(tx, at) < third {
 		return false
 	}
-	own := s.softValue(tx)
-	return s.votes.WeightWhere(tx, at, func(v vote) bool { return v.Value == own }) >= third
+	return s.votes.Weight(tx, at, vote{Value: s.softValue(tx)}) >= third
 }
 
 // ruleCertifying cert-votes for a committable value (abft-broadcast-rules-certifying). That is a

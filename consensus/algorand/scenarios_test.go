@@ -127,7 +127,8 @@ func TestRecoveryVotesFollowWhatIsKnown(t *testing.T) {
 
 func TestFilteringEndsOnceAThirdHasVotedAlike(t *testing.T) {
 	for _, alike := range []bool{false, true} {
-		eachMode(t, func(p *player) {
+		p := newPlayer(1)
+		p.run(t, p.family(), func() {
 			x, _ := p.block(0, "x")
 			p.hear(p.bundleOf(0, next, x.Value)...)
 			p.hear(p.bundleOf(1, next, x.Value)...)
