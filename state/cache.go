@@ -1,20 +1,16 @@
 package state
 
-import (
-	"sync"
-
-	"github.com/synodkit/synod/chain"
-)
+import "sync"
 
 // What a decoded page takes in memory besides its keys and values, in bytes.
 const (
 	pageOverhead  = 192
-	childOverhead = 72
+	childOverhead = 88
 	entryOverhead = 120
 )
 
 type cacheKey struct {
-	hash  chain.Hash
+	id    pageID
 	level uint8
 }
 
@@ -30,7 +26,7 @@ type cache struct {
 func (c *cache) get(n *node) *subtree {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	key := cacheKey{n.hash, n.level}
+	key := cacheKey{n.id(), n.level}
 	p := c.young[key]
 	if p == nil {
 		if p = c.old[key]; p != nil {
@@ -57,12 +53,12 @@ func (c *cache) add(n *node, p *subtree) {
 	if c.youngBytes += size; c.young == nil || c.youngBytes > c.bytesMax/2 {
 		c.old, c.young, c.youngBytes = c.young, map[cacheKey]*subtree{}, size
 	}
-	c.young[cacheKey{n.hash, n.level}] = p
+	c.young[cacheKey{n.id(), n.level}] = p
 }
 
 func (c *cache) remove(n *node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.young, cacheKey{n.hash, n.level})
-	delete(c.old, cacheKey{n.hash, n.level})
+	delete(c.young, cacheKey{n.id(), n.level})
+	delete(c.old, cacheKey{n.id(), n.level})
 }

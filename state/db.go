@@ -48,9 +48,11 @@ type DB struct {
 	lastSeq  uint64         // guarded by writing
 	importer *Importer      // the owner of staged versions; guarded by writing
 
+	pruneFrom chain.BlockNo // pruning to a lower height is put off (see commit); guarded by writing
+
 	mu       sync.Mutex // never held across I/O
 	versions []version  // oldest first; changed only under both locks
-	pins     map[chain.Hash]int
+	pins     map[pageID]int
 }
 
 // Open opens the state in st, which may hold other data under other prefixes. It reads one record
@@ -70,7 +72,7 @@ func Open(ctx context.Context, st store.Store, cfg Config) (*DB, error) {
 	}
 	db := &DB{
 		store: st, cfg: cfg, cache: cache{bytesMax: cfg.CacheBytes},
-		writing: stm.NewVar(false).Label("state.writing"), pins: map[chain.Hash]int{},
+		writing: stm.NewVar(false).Label("state.writing"), pins: map[pageID]int{},
 	}
 	var err error
 	if db.keys, err = keyclaim.NewWatch(ctx, st, "a state tree", db.versionPrefix()); err != nil {
@@ -151,6 +153,12 @@ func (db *DB) commit(ctx context.Context, t Tree, at chain.Tip, rewind bool) err
 		replaces := heightTaken && rewind && at.BlockNo > 0
 
 		switch {
+		case repeated && stored.Tree.root.id() != t.root.id():
+			// The stored version has this content in other pages, as when a node executes a block again after
+			// an upgrade from v0.10.0. So t keeps its own pages in memory, and still reads others from the
+			// version that it derives from. That one must stay for as long as this height does.
+			db.pruneFrom = max(db.pruneFrom, at.BlockNo+1)
+			return nil
 		case repeated:
 			// A caller cannot tell whether a failed commit has stored its version, so it may try again.
 			// The later versions stay. The pages of t are in the store, and need not stay in memory.
@@ -203,6 +211,9 @@ func (db *DB) Rollback(ctx context.Context, height chain.BlockNo) (to Version, e
 
 // truncate deletes an unfinished import and the versions above a height.
 func (db *DB) truncate(ctx context.Context, height chain.BlockNo) error {
+	if db.pruneFrom > height { // the version for which pruning waits may go now
+		db.pruneFrom = height + 1
+	}
 	// Heights grow, and the staged versions of an import are last or just before its result. So if the
 	// last two versions stay, all do, and an ordinary commit need not look at every version.
 	kept := func(v version) bool { return v.status == live && v.at.BlockNo <= height }

@@ -334,7 +334,7 @@ func TestLaterStoredFormatIsNoCorruption(t *testing.T) {
 	require.NoError(t, err)
 	raw[0] = storedFormat + 1
 	_, err = decodeVersion(raw)
-	require.ErrorContains(t, err, "stored format is 2")
+	require.ErrorContains(t, err, "stored format is 3")
 	require.NotErrorIs(t, err, ErrCorrupt)
 }
 

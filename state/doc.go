@@ -41,8 +41,10 @@
 // # Stored form
 //
 // Below Config.Prefix, "v" and a sequence number name a version; "p", a position and a hash name a
-// page. A page is up to 16 entries, or the hashes of the 16 subtrees four levels down. A crash
-// leaves whole versions only: Open removes the remains of an interrupted write.
+// page. A page is up to 16 entries, or the hashes of the 16 subtrees four levels down. A page with
+// several entries is written with at most 8 KiB of keys and values, so a larger entry has a page of its
+// own. A crash leaves whole versions only: Open removes the remains of an interrupted write.
+// docs/formats.md describes the records, and the larger pages of earlier releases.
 //
 // # Limits
 //

@@ -89,7 +89,7 @@ func requireExact(t testing.TB, db *DB) {
 
 var errDisk = errors.New("disk failure")
 
-// spy is a store that counts reads, fails on demand and keeps what a crash after each batch leaves.
+// spy is a store that counts reads and writes, fails on demand and keeps what a crash after each batch leaves.
 type spy struct {
 	*store.Memory
 	crashes    []*store.Memory
@@ -97,6 +97,8 @@ type spy struct {
 	reads      int
 	failReads  bool
 	failsBatch int // the batch that fails, counted from 1
+
+	writtenBytes int
 }
 
 func (s *spy) Get(key []byte) ([]byte, error) {
@@ -110,6 +112,7 @@ func (s *spy) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*s
 	if s.failsBatch--; s.failsBatch == 0 {
 		return nil, errDisk
 	}
+	s.writtenBytes += b.SizeBytes()
 	ticket, err := s.Memory.Apply(ctx, b, d)
 	s.crashes = append(s.crashes, s.Reopen())
 	if d == store.Durable {

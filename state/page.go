@@ -15,7 +15,7 @@ import (
 const (
 	pageBits  = 4
 	fanout    = 1 << pageBits
-	bucketMax = 16 // a subtree with up to this many entries is a single page
+	bucketMax = 16 // a subtree with up to this many entries is a single page, within bucketBytesMax
 )
 
 // position locates a page. Only the start of the path is kept: it puts neighbours next to each other
@@ -40,6 +40,7 @@ func (p position) digit(path *chain.Hash) int {
 type node struct {
 	summary
 	position
+	layout  layout
 	unsaved atomic.Pointer[subtree] // the page, until a commit has stored it
 }
 
@@ -50,23 +51,23 @@ func (n *node) sum() summary {
 	return n.summary
 }
 
-func (n *node) isBranch() bool { return n != nil && n.count > bucketMax }
-
 // newNode returns a node that holds its page in memory.
 func newNode(at position, page subtree) *node {
 	page.depth = at.depth()
-	n := &node{summary: page.summarize(), position: at}
+	n := &node{summary: page.summarize()}
 	if n.count == 0 {
 		return nil
 	}
+	n.layout = layoutOf(page, n.summary)
+	n.place(at)
 	n.unsaved.Store(&page)
 	return n
 }
 
 func (db *DB) pageKey(n *node) []byte {
-	b := append(make([]byte, 0, len(db.cfg.Prefix)+6+hashBytes), db.cfg.Prefix...)
+	b := append(make([]byte, 0, len(db.cfg.Prefix)+6+hashBytes+layoutBytes), db.cfg.Prefix...)
 	b = binary.BigEndian.AppendUint32(append(b, 'p'), n.prefix)
-	return append(append(b, n.level), n.hash[:]...)
+	return appendID(append(b, n.level), n)
 }
 
 // page returns the page of n. The DB is nil for a tree that lives in memory only.
@@ -162,7 +163,8 @@ func (db *DB) decodePage(n *node, body []byte) (subtree, error) {
 	if err := r.End(); err != nil {
 		return subtree{}, db.readError(n, fmt.Errorf("%w: %w", ErrCorrupt, err))
 	}
-	if !p.wellFormed() || p.summarize() != n.summary {
+	wrongLayout := n.isBranch() && layoutOf(p, n.summary) != n.layout
+	if !p.wellFormed() || p.summarize() != n.summary || wrongLayout {
 		return subtree{}, db.readError(n, fmt.Errorf("%w: the page does not match its hash", ErrCorrupt))
 	}
 	return p, nil
@@ -173,7 +175,8 @@ func appendNode(b []byte, n *node) []byte {
 	if n == nil {
 		return b
 	}
-	return cbor.AppendBytes(cbor.AppendUint(b, n.bytes), n.hash[:])
+	var id [hashBytes + layoutBytes]byte
+	return cbor.AppendBytes(cbor.AppendUint(b, n.bytes), appendID(id[:0], n))
 }
 
 func readNode(r *cbor.Reader, at position) *node {
@@ -181,8 +184,15 @@ func readNode(r *cbor.Reader, at position) *node {
 	if count == 0 {
 		return nil
 	}
-	n := &node{summary: summary{count: count, bytes: r.Uint(math.MaxUint64)}, position: at}
-	r.Fixed(n.hash[:])
+	n := &node{summary: summary{count: count, bytes: r.Uint(math.MaxUint64)}}
+	id := r.Bytes(hashBytes + layoutBytes)
+	if len(id) < hashBytes {
+		r.Fail(cbor.ErrEncoding, "a hash is %d bytes, want %d", len(id), hashBytes)
+		return nil
+	}
+	copy(n.hash[:], id)
+	copy(n.layout[:], id[hashBytes:])
+	n.place(at)
 	return n
 }
 

@@ -18,7 +18,7 @@ import (
 // Pin keeps a readable tree from being pruned until unpin is called. A committed tree retains only
 // its own version. Any other tree suspends pruning.
 func (t Tree) Pin() (unpin func()) {
-	db, root := t.db, t.Root()
+	db, root := t.db, t.root.id()
 	if db == nil || t.root == nil {
 		return func() {}
 	}
@@ -42,6 +42,9 @@ func (db *DB) Prune(ctx context.Context, before chain.BlockNo) error {
 }
 
 func (db *DB) prune(ctx context.Context, before chain.BlockNo) error {
+	if before < db.pruneFrom {
+		return nil
+	}
 	for i := db.claimExpired(before); i >= 0; i = db.claimExpired(before) {
 		if err := db.drop(ctx, i, store.Visible); err != nil {
 			return err
@@ -60,9 +63,9 @@ func (db *DB) claimExpired(before chain.BlockNo) int {
 			return -1
 		}
 	}
-	retained := map[chain.Hash]bool{} // a pin retains the oldest version with its root
+	retained := map[pageID]bool{} // a pin retains the oldest version with its root
 	for i, v := range db.versions {
-		switch root := v.root.sum().hash; {
+		switch root := v.root.id(); {
 		case db.pins[root] > 0 && !retained[root]:
 			retained[root] = true
 		case v.status == live && v.at.BlockNo >= before: // heights grow, so the rest stays too
@@ -76,9 +79,9 @@ func (db *DB) claimExpired(before chain.BlockNo) int {
 }
 
 // hasRoot searches from both ends, near which pinned versions are while the others are pruned.
-func (db *DB) hasRoot(root chain.Hash) bool {
+func (db *DB) hasRoot(root pageID) bool {
 	for i, j := 0, len(db.versions)-1; i <= j; i, j = i+1, j-1 {
-		if db.versions[i].root.sum().hash == root || db.versions[j].root.sum().hash == root {
+		if db.versions[i].root.id() == root || db.versions[j].root.id() == root {
 			return true
 		}
 	}
@@ -132,11 +135,14 @@ func (db *DB) drop(ctx context.Context, i int, d store.Durability) error {
 // erase removes the owned births of the pages below n that next lacks. Children go first, so that
 // whatever a crash leaves is reachable from the root.
 func (w *writer) erase(ctx context.Context, n, next *node, owned func(birth uint64) bool) error {
-	if n == nil || n.summary == next.sum() {
+	if n == nil || n.id() == next.id() {
 		return nil
 	}
 	births, body, err := w.db.readRecord(n)
 	if err != nil || !slices.ContainsFunc(births, owned) {
+		return err
+	}
+	if held, err := w.db.holdsDeeper(next, n); held || err != nil {
 		return err
 	}
 	if n.isBranch() {
@@ -144,7 +150,7 @@ func (w *writer) erase(ctx context.Context, n, next *node, owned func(birth uint
 		if err != nil {
 			return err
 		}
-		after, err := w.db.children(next)
+		after, err := w.db.counterparts(next)
 		for i := 0; err == nil && i < fanout; i++ {
 			err = w.erase(ctx, children[i], after[i], owned)
 		}

@@ -88,7 +88,8 @@ func firstOfEach(entries []*entry) []*entry {
 	return slices.CompactFunc(entries, func(a, b *entry) bool { return a.path == b.path })
 }
 
-// update applies sorted changes below n. The division into pages depends on the content alone.
+// update applies sorted changes below n. It divides the pages that it changes by their content, and
+// leaves the others as they are (see layout).
 func (t Tree) update(n *node, at position, changes []*entry) (*node, error) {
 	if len(changes) == 0 {
 		return n, nil
@@ -100,7 +101,7 @@ func (t Tree) update(n *node, at position, changes []*entry) (*node, error) {
 	if !n.isBranch() {
 		changes = firstOfEach(slices.Concat(changes, p.entries))
 		changes = slices.DeleteFunc(changes, func(e *entry) bool { return e.value == "" })
-		if len(changes) <= bucketMax {
+		if sizeOf(changes).fitsBucket() {
 			return newNode(at, subtree{entries: slices.Clone(changes)}), nil
 		}
 	}
@@ -113,7 +114,7 @@ func (t Tree) update(n *node, at position, changes []*entry) (*node, error) {
 		}
 		changes = changes[end:]
 	}
-	if n = newNode(at, branch); n.isBranch() {
+	if n = newNode(at, branch); !n.sum().fitsBucket() {
 		return n, nil
 	}
 	entries, err := t.collect(branch)

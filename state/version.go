@@ -12,7 +12,12 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-const storedFormat = 1
+// A version has the lowest format that describes its pages. So v0.10.0, which reads only format 1,
+// refuses a store exactly while that store has a page that it could not read.
+const (
+	formatByCount = 1 // every layout is zero
+	storedFormat  = 2
+)
 
 type status uint8
 
@@ -38,9 +43,16 @@ func (db *DB) versionKey(seq uint64) []byte {
 // a claim, since Config.Prefix itself may begin the prefix of another DB without harm.
 func (db *DB) versionPrefix() string { return db.cfg.Prefix + "v\x00" }
 
+func (v version) format() uint64 {
+	if v.root.id().layout == (layout{}) {
+		return formatByCount
+	}
+	return storedFormat
+}
+
 func (v version) encode(s status) []byte {
 	var b []byte
-	for _, n := range []uint64{storedFormat, v.seq, uint64(s), uint64(v.at.BlockNo), uint64(v.at.Point.Slot)} {
+	for _, n := range []uint64{v.format(), v.seq, uint64(s), uint64(v.at.BlockNo), uint64(v.at.Point.Slot)} {
 		b = cbor.AppendUint(b, n)
 	}
 	b = appendNode(cbor.AppendBytes(b, v.at.Point.Hash[:]), v.root)
@@ -49,8 +61,8 @@ func (v version) encode(s status) []byte {
 
 func decodeVersion(raw []byte) (v version, err error) {
 	r := cbor.NewReader("version", raw)
-	if format := r.Uint(math.MaxUint64); r.Err() == nil && format != storedFormat {
-		return v, fmt.Errorf("stored format is %d, this build reads %d", format, storedFormat)
+	if format := r.Uint(math.MaxUint64); r.Err() == nil && format > storedFormat {
+		return v, fmt.Errorf("stored format is %d, this build reads up to %d", format, storedFormat)
 	}
 	v.seq, v.status = r.Uint(math.MaxUint64), status(r.Uint(uint64(partial)))
 	cbor.SetUint(&r, &v.at.BlockNo)

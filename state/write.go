@@ -101,8 +101,11 @@ func (db *DB) add(ctx context.Context, v version, d store.Durability) error {
 // save writes the pages below n that previous lacks. Parents go first, so that whatever a crash
 // leaves is reachable from the root.
 func (w *writer) save(ctx context.Context, n, previous *node, seq uint64) error {
-	if n == nil || n.summary == previous.sum() {
+	if n == nil || n.id() == previous.id() {
 		return nil
+	}
+	if held, err := w.db.holdsDeeper(previous, n); held || err != nil {
+		return err
 	}
 	p, err := w.db.page(n)
 	if err != nil {
@@ -118,7 +121,7 @@ func (w *writer) save(ctx context.Context, n, previous *node, seq uint64) error 
 	if err := w.flushIfFull(ctx); err != nil {
 		return err
 	}
-	before, err := w.db.children(previous)
+	before, err := w.db.counterparts(previous)
 	for i := 0; err == nil && i < len(p.children); i++ {
 		err = w.save(ctx, p.children[i], before[i], seq)
 	}
