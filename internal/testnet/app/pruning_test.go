@@ -29,7 +29,10 @@ func newPruningNode(reads int) *Node {
 		c.headers, prev = append(c.headers, h), h.Hash()
 	}
 	app := &App{receipt: func(chain.Block, chain.Hash) (spec.Receipt, error) { return spec.Receipt{}, nil }}
-	return &Node{Chain: c, states: c, searched: new(stm.Var[[]chain.Tip]), app: app, transactions: func(chain.Block) ([][]byte, error) { return nil, nil }}
+	return &Node{
+		Chain: c, states: c, searched: new(stm.Var[[]chain.Tip]), receipts: newReceiptCache(), app: app,
+		transactions: func(chain.Block) ([][]byte, error) { return nil, nil },
+	}
 }
 
 func (c *pruningChain) fragment(*stm.Tx) chain.Fragment { return chain.NewFragment(c.headers[9].Tip()) }
