@@ -28,31 +28,28 @@ func newReceiptCache() *receiptCache {
 
 // recentReceipt returns the receipt of a transaction in one of the newest blocks. After any failure it
 // finds nothing, and leaves it to the search of the block to report the cause.
-func (n *Node) recentReceipt(ctx context.Context, block chain.Tip, id chain.Hash) (_ spec.Receipt, found bool) {
+func recentReceipt(ctx context.Context, n *Node, block chain.Tip, id chain.Hash) (_ spec.Receipt, found bool) {
 	if n.app.results == nil || block.BlockNo+recentBlocks <= stm.Peek(ctx, n.states.fragment).Tip().BlockNo {
 		return spec.Receipt{}, false
 	}
 	receipts, err := n.receipts.Get(ctx, block.Point.Hash, func(ctx context.Context) (blockReceipts, error) {
-		return n.decodeReceipts(ctx, block.Point)
+		b, err := n.Chain.Block(ctx, block.Point)
+		if err != nil {
+			return nil, err
+		}
+		all, err := n.app.results(b)
+		return byTransaction(all), err
 	})
 	r, found := receipts[id]
 	return r, found && err == nil
 }
 
-func (n *Node) decodeReceipts(ctx context.Context, at chain.Point) (blockReceipts, error) {
-	b, err := n.Chain.Block(ctx, at)
-	if err != nil {
-		return nil, err
-	}
-	all, err := n.app.results(b)
-	if err != nil {
-		return nil, err
-	}
+func byTransaction(all spec.Results) blockReceipts {
 	receipts := make(blockReceipts, len(all.Receipts))
 	for i := range min(len(all.Transactions), len(all.Receipts)) {
 		if _, repeated := receipts[all.Transactions[i]]; !repeated { // a search finds the first one too
 			receipts[all.Transactions[i]] = all.Receipts[i]
 		}
 	}
-	return receipts, nil
+	return receipts
 }
