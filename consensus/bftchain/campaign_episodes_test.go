@@ -73,11 +73,6 @@ func (r *campaignRun) returnToBusyChain() {
 	absent := random.IntN(campaignSize)
 	source := (absent + 1) % campaignValidators
 	pause := max(r.genesis.SlotLength, 100*time.Millisecond)
-	if absent == campaignOutpost {
-		// A follower collects the validators' signatures once a second, and keeps two snapshots. So it has none
-		// to pass on while snapshots come faster. A ticket can take three blocks.
-		pause = max(pause, 4*time.Second/time.Duration(r.snapshotEvery))
-	}
 	left := r.tip(absent).BlockNo
 	r.crash(absent)
 	r.repeat(source, "make and prune blocks", pause, func() bool {

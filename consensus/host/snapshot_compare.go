@@ -66,7 +66,8 @@ func (s *snapshotExchange) surveyRequest(members *consensus.Set, member consensu
 
 // signedOffers has the newest offer of each other member.
 type signedOffers struct {
-	all stm.Var[map[consensus.ID]keptOffer] // replaced, never changed
+	all       stm.Var[map[consensus.ID]keptOffer] // replaced, never changed
+	witnessed stm.Var[witnessedSnapshot]
 
 	// These belong to the task that fetches.
 	newest snapshot.Name // of this replica's snapshots, at the last collection
@@ -151,6 +152,9 @@ func (s *snapshotExchange) relay(ctx context.Context, q offerRequest, own []snap
 	all, members := s.signed.all.Load(ctx), s.gossip.members.Load(ctx)
 	if len(all) == 0 || members == nil {
 		return nil
+	}
+	if kept := s.witnessed(ctx, own); q.purpose() != offerToCompare && slices.Contains(own, kept.name) {
+		all = kept.offers // newer ones may name no snapshot with enough weight
 	}
 	useful := func(member consensus.ID) bool {
 		return slices.ContainsFunc(all[member].names, func(name snapshot.Name) bool { return slices.Contains(own, name) })
