@@ -1,16 +1,12 @@
 package blockapp
 
 import (
-	"context"
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/cbor"
-	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/stm"
 )
 
 // Batch is the payload of a protocol with Traits.Merges. It is stored as a sequence of CBOR items.
@@ -63,31 +59,4 @@ func Merge(payloads [][]byte, authors []int) Batch {
 	}
 	merged.Txs = sharesFirst(merged.Txs, owners)
 	return merged
-}
-
-// CheckBatchTime returns a *host.Later for a batch that is stale or from the future.
-func (a *App) CheckBatchTime(ctx context.Context, b Batch, payload []byte) error {
-	now, err := stm.Query(ctx, a.clock.Now)
-	if err != nil {
-		return err
-	}
-	if b.Slot > a.clock.genesis.SlotAt(now.Add(ClockTolerance)) {
-		a.chain.Warn(ctx, fmt.Errorf("consensus: a batch of slot %d came in slot %d: its maker's clock is fast, or ours is slow", b.Slot, a.clock.genesis.SlotAt(now)))
-		return &host.Later{Wait: ClockTolerance}
-	}
-	return a.checkStaleBatch(ctx, b, payload)
-}
-
-// BatchAgeMax is more than a block's limit, since a batch takes several rounds to be ordered.
-func (a *App) BatchAgeMax() time.Duration { return a.clock.interval + 4*a.config.Timeout }
-
-// checkStaleBatch makes transactions wait while both their batch and the tip are stale. A leader could
-// otherwise have them ordered with nothing but the batches from before a quiet period.
-func (a *App) checkStaleBatch(ctx context.Context, b Batch, payload []byte) error {
-	tip, err := stm.Query(ctx, a.chain.Tip)
-	if err != nil || len(b.Txs) == 0 {
-		return err
-	}
-	earliest := chain.Point{Slot: max(b.Slot, tip.Point.Slot+1), Hash: chain.HashOf(payload)}
-	return a.checkStale(ctx, chain.Tip{Point: earliest, BlockNo: tip.BlockNo + 1}, a.BatchAgeMax())
 }

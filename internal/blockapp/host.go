@@ -18,6 +18,9 @@ const (
 	// TimeoutMin is the least default timeout of a first round.
 	TimeoutMin = 500 * time.Millisecond
 
+	// ClockTolerance is how far the validators' corrected clocks may differ without delaying a vote.
+	ClockTolerance = 500 * time.Millisecond
+
 	// BodyBytes is the host.Limits.BodyBytes that holds any block with the host's envelope.
 	BodyBytes = BlockBytesMax + 8<<10
 )

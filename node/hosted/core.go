@@ -28,7 +28,7 @@ func (a *adapter) completeCore(e *node.Engine, p host.Protocol) (err error) {
 		return a.replica.Run(ctx) // its sessions bring the identity
 	}
 	a.replica, err = p.New(cfg)
-	blocks.Replica, a.core.Replica = a.replica, a.replica
+	a.core.Replica = a.replica
 	a.core.Started = func(tx *stm.Tx) bool { return a.started.Get(tx) != nil }
 	return err
 }

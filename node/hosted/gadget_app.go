@@ -125,11 +125,11 @@ func (g *gadgetApp) Apply(ctx context.Context, d consensus.Decided) (consensus.O
 }
 
 func (g *gadgetApp) Snapshot(ctx context.Context) (consensus.Snapshot, error) {
-	if g.blocks.Applied.BlockNo > 0 {
-		return blockapp.SnapshotOf(g.blocks.Applied), nil
+	if g.blocks.applied.BlockNo > 0 {
+		return snapshotOf(g.blocks.applied), nil
 	}
 	final, err := stm.Query(ctx, g.chain.Finalized)
-	return blockapp.SnapshotOf(final), err
+	return snapshotOf(final), err
 }
 
 func (g *gadgetApp) Restore(ctx context.Context, s consensus.Snapshot) error {
