@@ -28,5 +28,6 @@
 //
 // Votes sign whole blocks, so a certificate includes the body, and has at most
 // [CertificateBytesMax] bytes. A client downloads one for each transition and keeps each set.
-// From a [PagedSource], such as that of package lighthttp, it gets many in one request.
+// From a [PagedSource], such as that of package lighthttp, it gets many in one request. On the way back to
+// a block that no trusted set has signed, it asks a [ConcurrentSource] for up to 16 certificates at a time.
 package light

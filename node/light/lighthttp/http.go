@@ -98,7 +98,13 @@ func (s Source) Transition(ctx context.Context, after chain.BlockNo) (light.Cert
 }
 
 // PagesFor implements light.PagedSource. A type that embeds a Source gets pages only if it overrides this.
-func (Source) PagesFor(outer light.Source) bool {
+func (Source) PagesFor(outer light.Source) bool { return isUnwrapped(outer) }
+
+// ConcurrentFor implements light.ConcurrentSource. A type that embeds a Source is called by one task at a
+// time, unless it overrides this.
+func (Source) ConcurrentFor(outer light.Source) bool { return isUnwrapped(outer) }
+
+func isUnwrapped(outer light.Source) bool {
 	switch outer.(type) {
 	case Source, *Source:
 		return true
@@ -155,5 +161,8 @@ func (s Source) read(ctx context.Context, path string) ([]byte, error) {
 	return raw, nil
 }
 
-// A client finds this by a type assertion, so a changed signature would silently switch paging off.
-var _ light.PagedSource = Source{}
+// A client finds these by type assertions, so a changed signature would silently make it slow.
+var (
+	_ light.PagedSource      = Source{}
+	_ light.ConcurrentSource = Source{}
+)
