@@ -54,6 +54,9 @@ type Value struct {
 	Key    string `json:"key"`
 	Value  string `json:"value"`
 	Height uint64 `json:"height"`
+
+	// Following has the values of a listing's next pages, if the request has asked for them. See [QueryRoute].
+	Following []string `json:"following,omitempty"`
 }
 
 // Get returns the JSON body of any route.

@@ -95,7 +95,7 @@ func (c *Client) list(ctx context.Context, l listing, key, value any, visit func
 		return fmt.Errorf("client: table %s: %w", l.table, err)
 	}
 	for first := true; query != ""; first = false {
-		v, err := c.read(ctx, query)
+		v, err := c.readPages(ctx, query, !first) // many loops end within the first page
 		if err != nil {
 			return err
 		}
@@ -104,25 +104,34 @@ func (c *Client) list(ctx context.Context, l listing, key, value any, visit func
 		} else if v.Height > 0 && c.height == nil { // no request can name the state of the genesis
 			return fmt.Errorf("client: table %s: the first block has arrived between two pages: list the table again", l.table)
 		}
-		var page struct {
-			Entries []struct{ Key, Value string }
-			Next    string
-		}
-		if err := json.Unmarshal([]byte(v.Value), &page); err != nil {
-			return fmt.Errorf("client: table %s: the answer is no listing: %w", l.table, err)
-		}
-		for _, e := range page.Entries {
-			if raw, err := hex.DecodeString(e.Key); err != nil || !keycodec.Decode(string(raw), reflect.ValueOf(key).Elem()) {
-				return fmt.Errorf("client: a key in table %s has another type than %v", l.table, reflect.TypeOf(key).Elem())
-			}
-			if err := valuecodec.UnmarshalHex(e.Value, value); err != nil {
-				return fmt.Errorf("client: a value in table %s has another type: %w", l.table, err)
-			}
-			if !visit() {
-				return nil
+		for _, page := range append([]string{v.Value}, v.Following...) {
+			if query, err = l.visitPage(page, key, value, visit); query == "" {
+				return err
 			}
 		}
-		query = page.Next
 	}
 	return nil
+}
+
+// visitPage is list for one page. It returns the query for the next, or "" if the listing ends or fails.
+func (l listing) visitPage(text string, key, value any, visit func() bool) (next string, _ error) {
+	var page struct {
+		Entries []struct{ Key, Value string }
+		Next    string
+	}
+	if err := json.Unmarshal([]byte(text), &page); err != nil {
+		return "", fmt.Errorf("client: table %s: the answer is no listing: %w", l.table, err)
+	}
+	for _, e := range page.Entries {
+		if raw, err := hex.DecodeString(e.Key); err != nil || !keycodec.Decode(string(raw), reflect.ValueOf(key).Elem()) {
+			return "", fmt.Errorf("client: a key in table %s has another type than %v", l.table, reflect.TypeOf(key).Elem())
+		}
+		if err := valuecodec.UnmarshalHex(e.Value, value); err != nil {
+			return "", fmt.Errorf("client: a value in table %s has another type: %w", l.table, err)
+		}
+		if !visit() {
+			return "", nil
+		}
+	}
+	return page.Next, nil
 }

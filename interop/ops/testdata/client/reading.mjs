@@ -45,6 +45,17 @@ for await (const { value } of client.list("lockers")) {
 }
 assert.equal(heights.size, 1);
 
+// The first page comes alone, and the request for the second asks for those that follow.
+const queries = [];
+const observed = await connect(url, {
+  fetch(resource, options) {
+    if (resource.includes("/query/")) queries.push(new URL(resource).searchParams.get("paged"));
+    return fetch(resource, options);
+  },
+});
+await Array.fromAsync(observed.list("lockers"));
+assert.deepEqual(queries.slice(0, 2), [null, "true"]);
+
 const locker = (Room, Number) => ({ Room, Number, Corner: [1n, 2n] });
 const binary = Uint8Array.of(0xff);
 for (const [span, count, first, last] of [

@@ -33,12 +33,14 @@ export async function* listEntries(node, table, span, height) {
   let page = await node.answer(firstQuery(types, table, key, span), height);
   for (;;) {
     if (!page) throw new SynodError("unavailable", `the answer for table ${table} is no listing`);
-    for (const entry of page.value.entries) {
+    const pages = [page.value, ...page.following];
+    for (const entry of pages.flatMap(({ entries }) => entries)) {
       yield { key: decodeKey(types, key, entry.key), value: decodeOneOf(types, values, entry.value) };
     }
-    if (!page.value.next) return;
+    const { next } = pages.at(-1);
+    if (!next) return;
     const shown = page.height;
-    page = await node.answer(page.value.next, shown || undefined); // No request can name the state of the genesis.
+    page = await node.answer(next, shown || undefined, true); // No request can name the state of the genesis.
     if (page && page.height !== shown) throw new SynodError("unavailable", `the first block has arrived between two pages: list table ${table} again`);
   }
 }
