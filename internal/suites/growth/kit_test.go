@@ -35,6 +35,10 @@ func simulate(t *testing.T, protocol string, validators int, app application, sc
 }
 
 func simulateWith(t *testing.T, protocol string, validators, fullNodes int, app application, script func(*cluster)) {
+	simulateOn(t, simnet.Config{Latency: 50 * time.Millisecond, WindowBytes: 1 << 20}, protocol, validators, fullNodes, app, script)
+}
+
+func simulateOn(t testing.TB, links simnet.Config, protocol string, validators, fullNodes int, app application, script func(*cluster)) {
 	entry, err := builtin.Catalog().Lookup(protocol)
 	require.NoError(t, err)
 	app.Name = "growth"
@@ -45,10 +49,7 @@ func simulateWith(t *testing.T, protocol string, validators, fullNodes int, app 
 	open := func(ctx context.Context, g chain.Genesis, st store.Store) (config, error) {
 		return openApp(ctx, app, g, st)
 	}
-	setup := nodetest.Setup{
-		Validators: validators, FullNodes: fullNodes, Engine: entry.Engine,
-		Net: simnet.Config{Latency: 50 * time.Millisecond, WindowBytes: 1 << 20},
-	}
+	setup := nodetest.Setup{Validators: validators, FullNodes: fullNodes, Engine: entry.Engine, Net: links}
 	require.NoError(t, nodetest.Simulate(1, setup, open, func(c *cluster) {
 		c.Timeout = time.Hour
 		script(c)
