@@ -8,7 +8,8 @@
 // # Concurrency
 //
 // A [Payer] is safe for concurrent use. Processes that share a journal must set Order.LockKey, and take
-// turns for each name.
+// turns for each name. New payments of one key and one journal that wait together begin as a batch, which
+// shares its reads, its write to the journal and its submission. Each then goes on by itself.
 //
 // # Errors
 //

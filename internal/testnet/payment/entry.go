@@ -15,6 +15,7 @@ import (
 const (
 	paymentPrefix = "client/payment/" // and a name, for its record in JSON
 	ownerPrefix   = "client/tx/"      // and the ID of a transaction, for the name of its payment
+	batchPrefix   = "client/batch/"   // and a genesis, a sender and a nonce, for a batch's transaction until it is final
 )
 
 // entry is the place of one payment in a journal. Its errors are permanent.
@@ -42,16 +43,25 @@ func (e *entry) load() error {
 // claim saves r with one more transaction, unless that belongs to an equal payment with the same nonce.
 // It then counts as any other transaction that spends the nonce. The caller holds the key's lock.
 func (e *entry) claim(ctx context.Context, r record, id chain.Hash) error {
-	foreign, err := e.isForeign(id)
+	changes, err := e.stageClaim(r, id)
 	if err != nil {
 		return err
 	}
+	return e.write(ctx, changes)
+}
+
+// stageClaim is like claim, but returns the changes for the caller to write.
+func (e *entry) stageClaim(r record, id chain.Hash) ([]Change, error) {
+	foreign, err := e.isForeign(id)
+	if err != nil {
+		return nil, err
+	}
 	if foreign {
 		r.Foreign = append(slices.Clip(r.Foreign), id)
-		return e.save(ctx, r)
+		return e.stage(r), nil
 	}
 	r.IDs = append(slices.Clip(r.IDs), id)
-	return e.save(ctx, r, Change{ownerKey(id), []byte(e.name)})
+	return e.stage(r, Change{ownerKey(id), []byte(e.name)}), nil
 }
 
 // isForeign reports whether another payment owns a transaction. The owner's record decides, since a
@@ -72,15 +82,21 @@ func (e *entry) owns(id chain.Hash) bool { return slices.Contains(e.record.IDs, 
 
 // save writes r after other changes.
 func (e *entry) save(ctx context.Context, r record, first ...Change) error {
-	e.record = &r // a write that fails may still take effect
-	return e.write(ctx, append(first, Change{e.key(), r.encode(e.name)}))
+	return e.write(ctx, e.stage(r, first...))
 }
 
-func (e *entry) erase(ctx context.Context) error {
+// stage is like save, but returns the changes for the caller to write.
+func (e *entry) stage(r record, first ...Change) []Change {
+	e.record = &r // a write that fails may still take effect
+	return append(first, Change{e.key(), r.encode(e.name)})
+}
+
+// erase deletes the record after other changes.
+func (e *entry) erase(ctx context.Context, first ...Change) error {
 	if e.record == nil {
 		return nil
 	}
-	changes := []Change{{Key: e.key()}}
+	changes := append(first, Change{Key: e.key()})
 	for _, id := range e.record.IDs {
 		changes = append(changes, Change{Key: ownerKey(id)})
 	}

@@ -16,6 +16,19 @@ import (
 // signedMax bounds the transactions of one payment, which differ in fee, budget, expiry or version.
 const signedMax = 64
 
+// poll is like follow, but first rests while the payment waits behind another of its key.
+func (p *payment) poll(ctx context.Context) (api.Tx, error) {
+	p.payer.lines.rest(ctx, p)
+	p.held = false
+	final, err := p.follow(ctx)
+	if p.held {
+		p.payer.lines.enter(p)
+	} else {
+		p.payer.lines.leave(p)
+	}
+	return final, err
+}
+
 // follow returns the payment's final transaction with its receipt. Until there is one, it keeps the
 // payment in the node's mempool and returns an error, which is errWaiting if all is well.
 func (p *payment) follow(ctx context.Context) (none api.Tx, _ error) {
@@ -38,6 +51,9 @@ func (p *payment) follow(ctx context.Context) (none api.Tx, _ error) {
 		}
 	}
 	live := isLive(held)
+	if held.Stage == api.Queued && p.sent && p.entry.record.Batched {
+		return none, p.fillGap(ctx)
+	}
 	if live && p.sent {
 		return none, p.waitFor(held)
 	}
@@ -63,6 +79,7 @@ func (p *payment) follow(ctx context.Context) (none api.Tx, _ error) {
 
 // waitFor reports a transaction that the node holds, and returns errWaiting.
 func (p *payment) waitFor(t api.Tx) error {
+	p.held = t.Stage != api.Queued
 	if p.order.Seen != nil {
 		p.order.Seen(t)
 	}
@@ -97,7 +114,7 @@ func (p *payment) resend(ctx context.Context) (refusal, _ error) {
 			return fmt.Errorf("it has been signed with %d different terms, which is the limit", signedMax), nil
 		}
 		r.Expires = max(r.Expires, p.expires())
-		if err := p.claim(ctx, r, raw); err != nil {
+		if err := p.entry.claim(ctx, p.withSigned(r, raw), id); err != nil {
 			return nil, err
 		}
 	}

@@ -62,10 +62,18 @@ func ReadTarget(ctx context.Context, node *api.Client, wanted chain.Hash) (Targe
 	case err != nil:
 	case t.Version == nil:
 		err = permanent{errors.New("client: the node serves no schema: want a kvledger chain")}
-	case cmp.Or(wanted, t.Genesis) != t.Genesis:
-		err = permanent{fmt.Errorf("client: the node has genesis %v, want %v", t.Genesis, wanted)}
+	default:
+		err = t.check(wanted)
 	}
 	return t, err
+}
+
+// check returns an error unless the chain has the wanted genesis, or that is zero.
+func (t Target) check(wanted chain.Hash) error {
+	if cmp.Or(wanted, t.Genesis) != t.Genesis {
+		return permanent{fmt.Errorf("client: the node has genesis %v, want %v", t.Genesis, wanted)}
+	}
+	return nil
 }
 
 // WithoutSignature returns a copy of a transaction that no block can take.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/store"
 )
@@ -20,12 +21,17 @@ type Payer struct {
 	node     *api.Client
 	payments *payments
 	memory   Journal // of Pay
+	lines    lines
+	requests chan struct{} // has an element for each running request of a batch's member
 }
 
 // NewPayer returns a Payer, and limits the time of each request of node.
 func NewPayer(node *api.Client) *Payer {
 	node.HTTP().Timeout = requestMax
-	return &Payer{node: node, payments: newPayments(), memory: InStore(store.NewMemory())}
+	return &Payer{
+		node: node, payments: newPayments(), memory: InStore(store.NewMemory()),
+		lines: lines{byKey: map[sign.PublicKey][]place{}}, requests: make(chan struct{}, requestsAtOnce),
+	}
 }
 
 // Outcome is a payment in a final block. It has a Block and a Receipt.

@@ -16,6 +16,7 @@ const openMax = 4096
 type payments struct {
 	mu        sync.Mutex
 	locks     map[string]chan struct{} // closed on release
+	queues    map[queueKey]*queue      // of the new payments
 	nonces    map[*payment]keyNonce    // of the running payments
 	final     map[chain.Hash]uint64    // the highest block with a finished payment, by genesis
 	eras      map[chain.Hash]uint64    // in which final holds
@@ -36,7 +37,10 @@ type suspendedSend struct {
 }
 
 func newPayments() *payments {
-	return &payments{locks: map[string]chan struct{}{}, nonces: map[*payment]keyNonce{}, final: map[chain.Hash]uint64{}, eras: map[chain.Hash]uint64{}}
+	return &payments{
+		locks: map[string]chan struct{}{}, queues: map[queueKey]*queue{}, nonces: map[*payment]keyNonce{},
+		final: map[chain.Hash]uint64{}, eras: map[chain.Hash]uint64{},
+	}
 }
 
 // lock waits until nobody else holds a name.

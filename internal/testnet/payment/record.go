@@ -23,7 +23,8 @@ type record struct {
 	Foreign []chain.Hash `json:"foreign,omitempty"` // of those that an equal payment had signed first
 	Expires int64        `json:"expires"`           // the last block time of any of them
 	Final   *api.Tx      `json:"final,omitempty"`
-	Signed  [][]byte     `json:"signed,omitempty"` // see Order.KeepSigned
+	Signed  [][]byte     `json:"signed,omitempty"`  // see Order.KeepSigned
+	Batched bool         `json:"batched,omitempty"` // its first transaction is under batchPrefix
 }
 
 func (r *record) signed(id chain.Hash) []byte {

@@ -43,5 +43,9 @@ func failureOf(run api.Simulation) error {
 		return nil
 	}
 	run.Receipt.Events = nil // those of the fee, which is not paid
-	return fmt.Errorf("nothing was sent, since a dry run has %v", run.Receipt)
+	return foreseenFailure{fmt.Errorf("nothing was sent, since a dry run has %v", run.Receipt)}
 }
+
+// foreseenFailure is that of a dry run's execution. Unlike a refusal, it counts only while the sender has
+// nothing pending.
+type foreseenFailure struct{ error }

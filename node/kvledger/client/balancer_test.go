@@ -19,6 +19,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/client"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
@@ -76,9 +77,9 @@ func TestNonceOfALaggingNode(t *testing.T) {
 }
 
 // startNetwork runs validators on a network in memory, and returns the routes that a wallet needs of each.
-func startNetwork(ctx context.Context, t *testing.T, s *registry.Scope, protocol string, size int) (nodes []http.Handler) {
-	a := must(app.New(giftApp().Spec()))
-	h := must(home.New(a.Params(home.Params{Nodes: size, Slot: 200 * time.Millisecond, Start: time.Now()}, nil)))
+func startNetwork(ctx context.Context, t *testing.T, s *registry.Scope, gifts kvledger.App[gift], protocol string, size int, slot time.Duration) (nodes []http.Handler) {
+	a := must(app.New(gifts.Spec()))
+	h := must(home.New(a.Params(home.Params{Nodes: size, Slot: slot, Start: time.Now()}, nil)))
 	network := simnet.New(simnet.Config{Latency: 30 * time.Millisecond})
 	var earlier []string
 	for i, keys := range h.Nodes {
@@ -110,7 +111,7 @@ func TestWalletsWithOneKeyBehindABalancer(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				over := errors.New("the test is over")
 				require.ErrorIs(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
-					payThroughABalancer(t, startNetwork(ctx, t, s, protocol, 3))
+					payThroughABalancer(t, startNetwork(ctx, t, s, giftApp(), protocol, 3, 200*time.Millisecond))
 					return over
 				}), over)
 			})
