@@ -1,5 +1,6 @@
 // Checks what concurrent payments ask of navigator.locks, which Node scans at each step. The node is a mock.
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
 import { connect, keyFromSeed } from "@synodkit/client";
 
 const schema = {
@@ -10,7 +11,7 @@ let posted = 0;
 let reachable = true;
 let failed = Promise.withResolvers();
 
-async function fetch(url) {
+async function fetch(url, { body }) {
   const { pathname } = new URL(url);
   let answer = { next_nonce: posted };
   if (!reachable) {
@@ -19,6 +20,10 @@ async function fetch(url) {
   }
   if (pathname === "/ledger") answer = schema;
   if (pathname === "/tx") answer = { nonce: posted++ };
+  if (pathname === "/txs") {
+    answer = { results: JSON.parse(body).txs.map(() => ({ status: 202 })) };
+    posted += answer.results.length;
+  }
   if (pathname.startsWith("/tx/")) answer = { stage: "included", final: true, block: { height: 1 }, receipt: {} };
   return Response.json(answer);
 }
@@ -38,10 +43,12 @@ navigator.locks.request = (...args) => {
 };
 
 // The number of held and waiting locks does not grow with a payout, and equal calls are one payment.
-const size = 300;
+// Each payment of a batch holds one, and three batches may overlap.
+const size = 1000;
+const batchMax = 64;
 await Promise.all(Array.from({ length: 2 * size }, (_, i) => pay(`wage ${i % size}`)));
 assert.equal(posted, size);
-assert.ok(peak > 0 && peak < 30, `${peak} locks at once`);
+assert.ok(peak > 0 && peak < 3 * batchMax, `${peak} locks at once`);
 
 // A payment that another tab or thread holds waits for it, and holds up no other.
 const held = Promise.withResolvers();
@@ -89,8 +96,9 @@ journal.getItem = (item) => {
   if (item === name) asked.resolve();
   return items.get(item);
 };
-const ahead = assert.rejects(pay("ahead", late.signal));
+const ahead = Promise.all(Array.from({ length: batchMax }, (_, i) => assert.rejects(pay(`ahead ${i}`, late.signal))));
 await failed.promise;
+while (open <= batchMax) await setImmediate(); // They and their key have their locks.
 const queued = pay("shared", late.signal);
 await asked.promise;
 items.set(name, record);

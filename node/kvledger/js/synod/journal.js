@@ -64,7 +64,9 @@ export class Nonces {
   /** @param {number} nonce */
   markSpent(nonce) {
     const item = `${this.account}/floor`;
-    return locked(item, undefined, async () => this.journal.setItem(item, String(Math.max(await this.floor(), nonce + 1))));
+    return locked(item, undefined, async () => {
+      if (nonce >= await this.floor()) await this.journal.setItem(item, String(nonce + 1));
+    });
   }
 
   /** Forgets which nonces are spent if a restore of the chain has begun a later era. @param {number} era */

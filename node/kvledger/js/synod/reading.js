@@ -1,18 +1,30 @@
 // Views and listings, with the types of the schema.
 
 /** @import { Connection } from "./connection.js" */
-/** @import { Args, Span, Types } from "./types.js" */
+/** @import { Args, Schema, Span, Types } from "./types.js" */
 import { need, SynodError } from "./errors.js";
 import { decodeKey, encodePrefix } from "./keys.js";
-import { decodeOneOf, decodeValue, encodeKey, encodeValue } from "./values.js";
+import { decodeOneOf, decodeValue, encodeKey, encodeValue, hasType } from "./values.js";
 
-/** @param {Connection} node @param {string} name @param {Args} args @param {number} [height] */
+/**
+ * Calls a view with a recent schema. If that does not fit, the node may run a new program, so it fetches the schema.
+ * @param {Connection} node @param {string} name @param {Args} args @param {number} [height]
+ */
 export async function callView(node, name, args, height) {
-  const { types, views = [] } = await node.schema();
+  const recent = node.recentSchema();
+  let answer = recent && await askView(node, recent, name, args, height).catch((error) => {
+    if (error?.code === "unavailable") throw error;
+  });
+  if (!answer || !hasType(answer.types, answer.type, answer.hex)) answer = await askView(node, await node.schema(), name, args, height);
+  return decodeValue(answer.types, answer.type, answer.hex);
+}
+
+/** @param {Connection} node @param {Schema} schema @param {string} name @param {Args} args @param {number} [height] */
+async function askView(node, { types, views = [] }, name, args, height) {
   const view = views.find((view) => view.name === name);
   need(view, `unknown view "${name}"; the node has ${views.map(({ name }) => name).join(", ") || "none"}`);
   const hex = await node.query(`@${name}@hex@/${encodeValue(types, view.args, args, name)}`, height);
-  return decodeValue(types, view.answer, hex);
+  return { types, type: view.answer, hex };
 }
 
 /** Returns the schema's types, and those of one table. @param {Connection} node @param {string} table */

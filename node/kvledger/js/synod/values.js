@@ -136,14 +136,17 @@ export function decodeValue(types, name, hex) {
  * @param {Types} types @param {string[]} names @param {string} hex
  */
 export function decodeOneOf(types, names, hex) {
-  const exact = names.find((name) => {
-    try {
-      return encode(types, name, decodeValue(types, name, hex), "value", true) === hex;
-    } catch {
-      return false;
-    }
-  });
+  const exact = names.find((name) => hasType(types, name, hex));
   return decodeValue(types, exact ?? names[0], hex);
+}
+
+/** Reports whether a type writes a value with exactly these bytes. @param {Types} types @param {string} name @param {string} hex */
+export function hasType(types, name, hex) {
+  try {
+    return encode(types, name, decodeValue(types, name, hex), "value", true) === hex;
+  } catch {
+    return false;
+  }
 }
 
 /**

@@ -19,7 +19,7 @@ export declare class Nonces {
     /** Returns the nonce below which final blocks have spent all. */
     floor(): Promise<number>;
     /** @param {number} nonce */
-    markSpent(nonce: number): Promise<unknown>;
+    markSpent(nonce: number): Promise<void>;
     /** Forgets which nonces are spent if a restore of the chain has begun a later era. @param {number} era */
     enterEra(era: number): Promise<void>;
     /** Records whether the named payment holds a nonce. @param {number} nonce @param {string} name @param {boolean} holds */

@@ -1,9 +1,10 @@
 /**
  * Waits until the earlier turns of a name in this tab or thread have ended. The signal ends the wait.
  * @param {string} name @param {AbortSignal | undefined} signal
+ * @param {number} atOnce So many turns of the name may overlap.
  * @returns {Promise<() => void>} A function that ends the turn, and may be called again.
  */
-export declare function takeTurn(name: string, signal: AbortSignal | undefined): Promise<() => void>;
+export declare function takeTurn(name: string, signal: AbortSignal | undefined, atOnce?: number): Promise<() => void>;
 /**
  * Runs a task while no other tab or thread runs one of that name. The caller has the name's turn.
  * @template T @param {string} name @param {AbortSignal | undefined} signal @param {() => Promise<T>} task

@@ -41,7 +41,7 @@ export declare class Payment {
     constructor(node: Connection, journal: Journal, key: Key, action: string, args: Args, terms: SendOptions, signal: AbortSignal);
     run(): Promise<Outcome>;
     /**
-     * Takes the payment's shared lock, and completes the payment. New payments of a key begin one at a time, so each
+     * Takes the payment's shared lock, and completes the payment. New payments of a key begin a batch at a time, so each
      * waits for that before it takes its lock. Otherwise a payout holds thousands, and Node scans them at each step.
      */
     start(): Promise<Outcome>;
@@ -58,24 +58,39 @@ export declare class Payment {
     }): Promise<void>;
     /** Ends the use of a nonce. Only a payment with an id leaves a record. @param {Outcome} [outcome] */
     close(outcome?: Outcome): Promise<void>;
-    /** Takes a nonce and makes the first attempt. */
-    begin(): Promise<void>;
+    /** Forgets the signed forms, which cannot run or have never left. */
+    forgetSigned(): void;
     /**
-     * Throws the refusal or the failure of a dry run. Once a valid signature has left, no refusal ends a payment, since a
+     * Drafts the entry of a new payment, and returns what rehearse does.
+     * @param {Schema} schema @param {{final?: number, origin?: {era: number, height: number}}} account @param {number} nonce
+     */
+    prepare(schema: Schema, account: {
+        final?: number;
+        origin?: {
+            era: number;
+            height: number;
+        };
+    }, nonce: number): Promise<SynodError | undefined>;
+    /** Makes the first attempt. */
+    postFirst(): Promise<void>;
+    /**
+     * Throws the refusal of a dry run, or returns its failure. Once a valid signature has left, no refusal ends a payment, since a
      * proxy may have given it to another node too. Without a dry run the payment goes on.
      * @param {Schema} schema
      */
-    rehearse(schema: Schema): Promise<void>;
+    rehearse(schema: Schema): Promise<SynodError | undefined>;
     /** @returns {Promise<number>} */
     nextNonce(): Promise<number>;
-    /** Sends an earlier payment again if the node lacks it. Its caller may have given up, and this one cannot run before it. */
+    /** Sends earlier payments again if the node lacks them. Their callers may have given up, and this one cannot run before them. */
     fillGap(): Promise<void>;
     /**
-     * Signs and journals the payment if its version or terms are new. It returns false if the result
-     * may belong to an equal payment. The caller holds the account's lock.
+     * Signs the payment if its version or terms are new. It returns false if the result may belong to an equal
+     * payment. The caller holds the account's lock, and records a new form before it leaves.
      * @param {Schema} schema
      */
     sign(schema: Schema): Promise<boolean>;
+    /** Journals the signed payment. */
+    record(): Promise<void>;
     /** Submits tx once, and returns the error if there is one. @param {string} tx */
     post(tx: string, headers?: {}): Promise<SynodError | undefined>;
     /**

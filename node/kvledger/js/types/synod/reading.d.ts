@@ -1,6 +1,9 @@
 import type { Connection } from "./connection.js";
 import type { Args, Span, Types } from "./types.js";
-/** @param {Connection} node @param {string} name @param {Args} args @param {number} [height] */
+/**
+ * Calls a view with a recent schema. If that does not fit, the node may run a new program, so it fetches the schema.
+ * @param {Connection} node @param {string} name @param {Args} args @param {number} [height]
+ */
 export declare function callView(node: Connection, name: string, args: Args, height?: number): Promise<any>;
 /** Returns the schema's types, and those of one table. @param {Connection} node @param {string} table */
 export declare function describeTable(node: Connection, table: string): Promise<{

@@ -14,6 +14,8 @@ export declare function decodeValue(types: Types, name: string, hex: string): an
  * @param {Types} types @param {string[]} names @param {string} hex
  */
 export declare function decodeOneOf(types: Types, names: string[], hex: string): any;
+/** Reports whether a type writes a value with exactly these bytes. @param {Types} types @param {string} name @param {string} hex */
+export declare function hasType(types: Types, name: string, hex: string): boolean;
 /**
  * Returns a table's key in hexadecimal, as queries take it.
  * @param {Types} types @param {string} name @param {any} value @returns {string}
