@@ -44,7 +44,7 @@ func TestClientReachesTheNode(t *testing.T) {
 	site, nodeHost := newSite(t)
 	for _, route := range []string{
 		"GET /ledger", "GET /status", "GET /history?kind=claim", "GET /chain?from=1", "GET /query/names%2Fa%2F..%2Fb",
-		"GET /account/00", "GET /tx/00", "POST /tx", "POST /simulate", "PUT /app/indexer/item",
+		"GET /account/00", "GET /tx/00", "POST /tx", "POST /txs", "POST /simulate", "PUT /app/indexer/item",
 	} {
 		_, path, _ := strings.Cut(route, " ")
 		require.Equal(t, "wallet:secret@"+nodeHost+"/chain"+path+" accept=text/event-stream cookie=", ask(site, "localhost", route).Body.String())
