@@ -60,6 +60,7 @@ func (w Wallet) SendOnce(ctx context.Context, n *api.Client, p NamedPayment) (no
 		Seen:       p.Seen,
 		KeepSigned: true,
 		SpareRival: true, // Send may have reported it as accepted, and does not follow it
+		StayQueued: true, // the command has a timeout, and failingMax is too short for another command's nonce
 	})
 }
 

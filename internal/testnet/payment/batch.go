@@ -1,6 +1,7 @@
 package payment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,6 +58,7 @@ func (m *member) lead(ctx context.Context, q *queue) error {
 	if members, err = b.rehearse(ctx, members); err != nil {
 		return err
 	}
+	slices.SortStableFunc(members, safestFirst)
 	if err := b.send(ctx, b.claim(ctx, members)); err != nil {
 		return err
 	}
@@ -140,7 +142,7 @@ func (b batch) prepare(ctx context.Context, m *member) error {
 	if err != nil {
 		return permanent{err}
 	}
-	if err := m.rehearse(ctx, raw); err != nil {
+	if m.rehearsed, err = m.rehearse(ctx, raw); err != nil {
 		return err
 	}
 	if err := m.check(ctx); err != nil {
@@ -151,6 +153,18 @@ func (b batch) prepare(ctx context.Context, m *member) error {
 	}
 	m.raw = raw
 	return errWaiting
+}
+
+// safestFirst puts last the members that the node may refuse, since a refusal holds up all later nonces. A member
+// without a dry run may be invalid. The others can lack only their fee, and then the higher fees are lacking too.
+func safestFirst(a, b *member) int {
+	switch {
+	case a.rehearsed == b.rehearsed:
+		return cmp.Compare(a.order.Fee, b.order.Fee)
+	case a.rehearsed:
+		return -1
+	}
+	return 1
 }
 
 // claim gives consecutive nonces to the members that are still there, journals them with one write, and

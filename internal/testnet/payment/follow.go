@@ -51,8 +51,9 @@ func (p *payment) follow(ctx context.Context) (none api.Tx, _ error) {
 		}
 	}
 	live := isLive(held)
-	if held.Stage == api.Queued && p.sent && p.entry.record.Batched {
-		return none, p.fillGap(ctx)
+	if held.Stage == api.Queued && p.sent && !p.order.StayQueued {
+		p.gap = p.fillGap(ctx)
+		return none, p.gap
 	}
 	if live && p.sent {
 		return none, p.waitFor(held)
@@ -72,7 +73,7 @@ func (p *payment) follow(ctx context.Context) (none api.Tx, _ error) {
 	}
 	p.sent = true
 	if refusal == nil || live {
-		return none, errWaiting
+		return none, cmp.Or(p.gap, errWaiting) // a node's queue may expire within RetryFor, and a new place in it is no progress
 	}
 	return p.explain(ctx, refusal)
 }
@@ -80,6 +81,7 @@ func (p *payment) follow(ctx context.Context) (none api.Tx, _ error) {
 // waitFor reports a transaction that the node holds, and returns errWaiting.
 func (p *payment) waitFor(t api.Tx) error {
 	p.held = t.Stage != api.Queued
+	p.gap = nil
 	if p.order.Seen != nil {
 		p.order.Seen(t)
 	}

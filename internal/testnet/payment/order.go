@@ -19,6 +19,7 @@ type Order struct {
 	Sender   sign.PublicKey
 	Genesis  chain.Hash // that the node must have, unless it is zero
 	Digest   chain.Hash // of what a repeat cannot change: sender, action and arguments
+	Fee      uint64     // orders a batch
 	Expires  int64      // the last Unix time of a block that can hold it, or 0
 	RetryFor time.Duration
 
@@ -32,6 +33,7 @@ type Order struct {
 	Seen       func(api.Tx)                             // is called whenever the node holds it, until it is final
 	KeepSigned bool                                     // journal its transactions, for Outcome.Signed
 	SpareRival bool                                     // never outbid another wallet's transaction with its nonce
+	StayQueued bool                                     // wait for a missing earlier nonce until the context ends
 
 	// Check is called before the payment takes a nonce. A refusal ends it, and another error is retried.
 	Check func(context.Context) (refusal, _ error)

@@ -80,9 +80,10 @@ type member struct {
 	tasks chan func(context.Context) // closed at the end of the batch
 	left  chan struct{}              // closed once it takes no more tasks
 
-	draft  record
-	raw    []byte // signed with the draft's nonce; nil unless it has passed the dry run
-	result error  // for begin
+	draft     record
+	raw       []byte // signed with the draft's nonce; nil if the dry run has stopped it
+	rehearsed bool   // the node has made its dry run
+	result    error  // for begin
 }
 
 // serve runs the leader's tasks with the member's own context.

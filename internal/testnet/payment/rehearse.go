@@ -12,17 +12,18 @@ import (
 
 // rehearse returns the refusal or the failure of a dry run. No later refusal can end a payment: once its
 // signature has left, a proxy may have given it to another node too. Without a dry run the payment goes on.
-func (p *payment) rehearse(ctx context.Context, raw []byte) error {
+func (p *payment) rehearse(ctx context.Context, raw []byte) (ran bool, _ error) {
 	run, err := dryRun(ctx, p.payer.node, raw)
+	ran = err == nil
 	tooLarge := HasStatus(err, http.StatusRequestEntityTooLarge)
 	invalid := HasStatus(err, http.StatusBadRequest) && !strings.HasPrefix(err.Error(), WrongVersion)
 	if !tooLarge && !invalid {
 		err = failureOf(run)
 	}
 	if err != nil {
-		return permanent{fmt.Errorf("%w: %w", ErrRefused, err)}
+		return ran, permanent{fmt.Errorf("%w: %w", ErrRefused, err)}
 	}
-	return nil
+	return ran, nil
 }
 
 // ForeseeFailure returns an error if a dry run shows that a transaction would only cost its fee. It leaves

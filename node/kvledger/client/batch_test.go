@@ -7,12 +7,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/client"
 	"github.com/synodkit/synod/store"
 )
@@ -154,10 +156,63 @@ func TestBatchThatOverspendsFailsInABlock(t *testing.T) {
 	})
 }
 
-func TestPaymentsBehindARefusalDoNotHang(t *testing.T) {
+func TestUnaffordableFeeHoldsUpNoOtherPayment(t *testing.T) {
 	onFarChain(t, withFunds(giftApp()), 1, func(c *farChain) {
 		wallet, journal := c.client(nil), store.NewMemory()
 		fees := []uint64{60, 60, 1, 1} // each passes its dry run, and the node refuses the second
+		errs := together(len(fees), func(i int) error {
+			e := from(1)
+			e.Fee = fees[i]
+			return c.payOnce(c.Context(), wallet, journal, i, e, one("bob"))
+		})
+		require.NoError(c, errors.Join(errs[0], errs[2], errs[3]))
+		require.ErrorIs(c, errs[1], client.ErrPending)
+		require.Equal(c, 3, c.total("bob"))
+	})
+}
+
+func TestInvalidPaymentWithoutADryRunHoldsUpNoOther(t *testing.T) {
+	gifts := giftApp()
+	gifts.Charge = func(c *kvledger.Context) error {
+		if c.Fee < 5 {
+			return kvledger.Refusal("the fee is too low")
+		}
+		return nil
+	}
+	onFarChain(t, gifts, 1, func(c *farChain) {
+		wallet, journal := c.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			if r.URL.Path != "/simulate" {
+				node.ServeHTTP(w, r)
+				return
+			}
+			answer := httptest.NewRecorder()
+			if node.ServeHTTP(answer, r); answer.Code != http.StatusOK {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+			fmt.Fprint(w, answer.Body)
+		}), store.NewMemory()
+		fees := []uint64{1, 5, 5}
+		errs := together(len(fees), func(i int) error {
+			e := from(1)
+			e.Fee = fees[i]
+			return c.payOnce(c.Context(), wallet, journal, i, e, one("bob"))
+		})
+		require.ErrorIs(c, errs[0], client.ErrPending)
+		require.NoError(c, errors.Join(errs[1:]...))
+	})
+}
+
+func TestPaymentsBehindARefusalDoNotHang(t *testing.T) {
+	gifts := giftApp()
+	gifts.Charge = func(c *kvledger.Context) error {
+		if c.Fee == 2 && c.Nonce(c.Sender) > 0 {
+			return kvledger.Refusal("this fee is for a first payment")
+		}
+		return nil
+	}
+	onFarChain(t, gifts, 1, func(c *farChain) {
+		wallet, journal := c.client(nil), store.NewMemory()
+		fees := []uint64{2, 2, 3, 3} // each passes its dry run, and the node refuses the second
 		pay := func(i int) error {
 			e := from(1)
 			e.Fee = fees[i]
@@ -179,6 +234,28 @@ func TestPaymentsBehindARefusalDoNotHang(t *testing.T) {
 		require.ErrorIs(c, pay(1), client.ErrRefused)
 		require.Equal(c, 3, c.total("bob"))
 		require.Equal(c, 3, c.total("carol"))
+	})
+}
+
+// A lone payment gets a nonce behind one that the node then lacks. With quick slots its queue expires within RetryFor.
+func TestQueuedPaymentEndsAlthoughItIsQueuedAnew(t *testing.T) {
+	onFarChain(t, giftApp(), 1, func(c *farChain) {
+		var accounts, polls atomic.Int32
+		wallet := c.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			switch {
+			case strings.HasPrefix(r.URL.Path, "/account/") && accounts.Add(1) == 1:
+				fmt.Fprint(w, `{"next_nonce": 1}`)
+			case strings.HasPrefix(r.URL.Path, "/tx/") && polls.Add(1)%10 == 0:
+				fmt.Fprint(w, `{"stage": "refused", "reason": "it has waited too long"}`)
+			default:
+				node.ServeHTTP(w, r)
+			}
+		})
+		began := time.Now()
+		err := c.payOnce(c.Context(), wallet, store.NewMemory(), "a", from(1), one("bob"))
+		require.ErrorIs(c, err, client.ErrPending)
+		require.ErrorContains(c, err, "nonce 1 waits for nonce 0")
+		require.Less(c, time.Since(began), 40*time.Second)
 	})
 }
 

@@ -36,7 +36,7 @@ func (o Order) Check(retryFor time.Duration) (payment.Order, error) {
 		return payment.Order{}, err
 	}
 	return payment.Order{
-		Sender: e.Key.Public(), Genesis: e.Genesis, Digest: digest, Expires: e.Expires, RetryFor: retryFor, Sign: o.sign,
+		Sender: e.Key.Public(), Genesis: e.Genesis, Digest: digest, Fee: e.Fee, Expires: e.Expires, RetryFor: retryFor, Sign: o.sign,
 	}, nil
 }
 
