@@ -143,27 +143,58 @@ runs(3, "a failed dry run behind another payment is repeated, and a refused one 
 });
 
 runs(7, "a refusal in the middle", async () => {
-  const limit = new AbortController();
-  let submissions = 0, refused, gapChecks = 0;
+  const { signal } = new AbortController(); // It never fires.
+  const journal = journalIn();
+  let submissions = 0, refused;
   const submit = async (tx, headers) => {
     if (++submissions === 2) refused = tx;
     if (tx !== refused) return fetch(`${url}/tx`, { method: "POST", body: JSON.stringify({ tx }), headers });
     return Response.json({ error: "lacks funds" }, { status: 400 });
   };
-  const client = await through(async (url, options) => {
-    if (refused && url.includes("/account/") && ++gapChecks === 40) limit.abort();
+  const forward = async (url, options) => {
     if (!isSubmission(url)) return fetch(url, options);
     if (url.endsWith("/tx")) return submit(txsOf(options)[0], options.headers);
     const results = [];
     for (const tx of txsOf(options)) results.push({ status: (await submit(tx, options.headers)).status });
     return Response.json({ results });
-  }, { poll: 20 });
-  const settled = await Promise.allSettled(range(4).map((i) => send(client, i, { signal: limit.signal })));
+  };
+  const impatient = await through(forward, { journal, poll: 20, timeout: 5000 });
+  const settled = await Promise.allSettled(range(4).map((i) => send(impatient, i, { signal })));
+  const client = await through(forward, { journal, poll: 20 });
   assert.equal(codesOf(settled).filter((code) => code === "pending").length, 3);
   assert.ok(settled.some(({ reason }) => /waits for nonce/.test(reason?.message)));
   await Promise.all(range(3).map((i) => send(client, `new ${i}`, {}, 2))); // The first takes the missing nonce.
   await Promise.all(range(4).map((i) => send(client, i)));
 });
+
+runs(4, "the lowest fee gets the first nonce, and a payment without a dry run the last", async () => {
+  const terms = [{ fee: 10 }, { fee: 30 }, { fee: "20" }, { fee: 10n }];
+  const items = new Map();
+  // The first has an amount by which its dry run is recognised.
+  const rehearse = (tx) => Response.json({}, { status: tx.includes((0xabcdef).toString(16)) ? 503 : 200 });
+  const client = await through(fetch, { journal: journalIn(items), rehearse });
+  await Promise.all(terms.map((terms, i) => send(client, i, terms, i === 0 ? 0xabcdef : 1)));
+  const nonceOf = (i) => JSON.parse(items.get(`synod/${key.address}/id/${i}`)).nonce;
+  assert.deepEqual(range(4).sort((a, b) => nonceOf(a) - nonceOf(b)), [3, 2, 1, 0]);
+});
+
+for (const takesEffect of [true, false]) {
+  runs(4, `a failed write is pending, and holds up no other payment; it takes effect: ${takesEffect}`, async () => {
+    const items = new Map();
+    let entries = 0, failed;
+    const journal = { ...journalIn(items), setItem(name, value) {
+      const fails = name.includes("/id/") && ++entries === 2;
+      if (!fails || takesEffect) items.set(name, value);
+      if (!fails) return;
+      failed = name.split("/").at(-1);
+      throw new Error("the disk has failed");
+    } };
+    const client = await through(fetch, { journal, timeout: 20_000 });
+    const codes = codesOf(await Promise.allSettled(range(4).map((i) => send(client, i, {}, 1 + i))));
+    assert.deepEqual(codes, range(4).map((i) => (i === Number(failed) ? "pending" : "paid")));
+    await send(client, failed, {}, 1 + Number(failed));
+  });
+}
 
 for (const [name, onBatch] of Object.entries({
   "lacks the route": () => new Response("no route", { status: 404 }),

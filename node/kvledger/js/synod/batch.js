@@ -39,6 +39,16 @@ class Member {
       return false;
     }
   }
+
+  /** Journals the payment, and reports whether it may leave. An aborted call has told its caller that it had no effect. */
+  async record() {
+    if (this.payment.signal.aborted) return false;
+    this.recording = true;
+    const succeeded = await this.attempt(() => this.payment.record());
+    this.recording = false;
+    this.leaveIfAborted();
+    return succeeded;
+  }
 }
 
 /** The new payments of one client. */
@@ -85,7 +95,7 @@ export class Batches {
       member.taken.abort();
     }
     const passed = await rehearse(members, schema, account, first);
-    await send(await record(await sign(passed, schema, first)));
+    await send(await record(await sign(safestFirst(passed, schema), schema, first)));
   }
 }
 
@@ -118,6 +128,16 @@ async function rehearse(members, schema, account, first) {
   return passed;
 }
 
+/**
+ * Puts last the members that the node may refuse, since a refusal holds up all later nonces. A member without a dry
+ * run may be invalid. The others can lack only their fee, and then the higher fees are lacking too.
+ * @param {Member[]} members @param {Schema} schema
+ */
+function safestFirst(members, schema) {
+  const feeOf = (/** @type {Payment} */ { terms }) => BigInt(terms.fee ?? schema.default_fee);
+  return members.toSorted(({ payment: a }, { payment: b }) => Number(b.rehearsed) - Number(a.rehearsed) || Number(feeOf(a) - feeOf(b)));
+}
+
 /** Signs with consecutive nonces, and returns the members that have one. @param {Member[]} members @param {Schema} schema @param {number} nonce */
 async function sign(members, schema, nonce) {
   const signed = [];
@@ -135,23 +155,20 @@ async function sign(members, schema, nonce) {
   return signed;
 }
 
-/** Journals the members together, and returns those that may leave. @param {Member[]} members */
+/**
+ * Journals the members, and returns those that may leave. It writes in the order of the nonces, so that neither a
+ * crash nor a failed write leaves a gap before a journalled payment.
+ * @param {Member[]} members
+ */
 async function record(members) {
-  // An aborted call has told its caller that it had no effect. Those behind it sign again, so that it leaves no gap.
-  const aborted = members.findIndex(({ payment }) => payment.signal.aborted);
-  for (const { payment, begun } of aborted < 0 ? [] : members.splice(aborted)) {
+  let count = 0;
+  while (count < members.length && await members[count].record()) count++;
+  // Those behind an aborted or failed one sign again. Their first signatures are neither journalled nor sent.
+  for (const { payment, begun } of members.slice(count + 1)) {
     payment.forgetSigned();
     begun.resolve(false);
   }
-  // A failed write does leave a gap. Those behind it keep their nonces, since another process may have read their entries.
-  const recorded = await Promise.all(members.map(async (member) => {
-    member.recording = true;
-    const succeeded = await member.attempt(() => member.payment.record());
-    member.recording = false;
-    member.leaveIfAborted();
-    return succeeded;
-  }));
-  return members.filter((_, i) => recorded[i]);
+  return members.slice(0, count);
 }
 
 /** Makes the first attempts. Each member then follows its transaction as a lone payment does. @param {Member[]} members */

@@ -7,6 +7,7 @@ import { Nonces } from "./journal.js";
  * signed form is journalled before it leaves, so at most one of them runs.
  */
 export declare class Payment {
+    #private;
     node: Connection;
     journal: Journal;
     key: Key;
@@ -34,6 +35,7 @@ export declare class Payment {
     mayRun: boolean;
     lastAnswer: string;
     gap: string;
+    rehearsed: boolean;
     /**
      * @param {Connection} node @param {Journal} journal @param {Key} key @param {string} action
      * @param {Args} args @param {SendOptions} terms @param {AbortSignal} signal
