@@ -168,12 +168,12 @@ runs(7, "a refusal in the middle", async () => {
 });
 
 runs(4, "the lowest fee gets the first nonce, and a payment without a dry run the last", async () => {
-  const terms = [{ fee: 10 }, { fee: 30 }, { fee: "20" }, { fee: 10n }];
+  const terms = [{ fee: 257 }, { fee: 280 }, { fee: "270" }, { fee: 260n }];
   const items = new Map();
-  // The first has an amount by which its dry run is recognised.
-  const rehearse = (tx) => Response.json({}, { status: tx.includes((0xabcdef).toString(16)) ? 503 : 200 });
+  const firstFee = "190101"; // This is 257 in CBOR.
+  const rehearse = (tx) => Response.json({}, { status: tx.includes(firstFee) ? 503 : 200 });
   const client = await through(fetch, { journal: journalIn(items), rehearse });
-  await Promise.all(terms.map((terms, i) => send(client, i, terms, i === 0 ? 0xabcdef : 1)));
+  await Promise.all(terms.map((terms, i) => send(client, i, terms)));
   const nonceOf = (i) => JSON.parse(items.get(`synod/${key.address}/id/${i}`)).nonce;
   assert.deepEqual(range(4).sort((a, b) => nonceOf(a) - nonceOf(b)), [3, 2, 1, 0]);
 });
