@@ -53,9 +53,9 @@ func (r loneResult) reported(kind health.Kind) bool {
 }
 
 // forEachPausingProtocol runs a subtest with up's default network for each protocol that gets a pause.
-func forEachPausingProtocol(t *testing.T, test func(*testing.T, loneNetwork)) {
+func forEachPausingProtocol(t *testing.T, cost long.Cost, test func(*testing.T, loneNetwork)) {
 	for _, entry := range must(app.New(giftApp().Spec())).Protocols {
-		if !entry.Traits.Forks && long.Slow.Runs(entry.Name, "tendermint") {
+		if !entry.Traits.Forks && cost.Runs(entry.Name, "tendermint") {
 			t.Run(entry.Name, func(t *testing.T) {
 				test(t, loneNetwork{protocol: entry, validators: 5, slot: time.Second, latency: time.Millisecond})
 			})
@@ -162,7 +162,7 @@ func requireBlockInNearlyEverySlot(t *testing.T, r loneResult) {
 }
 
 func TestLonePaymentFindsItsSlotUnused(t *testing.T) {
-	forEachPausingProtocol(t, func(t *testing.T, w loneNetwork) {
+	forEachPausingProtocol(t, long.Slow, func(t *testing.T, w loneNetwork) {
 		paused := w.pay(t)
 		w.withoutPause = true
 		t.Logf("%v; without the pause: %v", paused, w.pay(t))
@@ -176,7 +176,7 @@ func TestLonePaymentFindsItsSlotUnused(t *testing.T) {
 }
 
 func TestLonePaymentWithOtherSlots(t *testing.T) {
-	forEachPausingProtocol(t, func(t *testing.T, w loneNetwork) {
+	forEachPausingProtocol(t, long.Slow, func(t *testing.T, w loneNetwork) {
 		for _, w.slot = range []time.Duration{100 * time.Millisecond, 300 * time.Millisecond, 10 * time.Second} {
 			r := w.pay(t)
 			t.Logf("slots of %v: %v", w.slot, r)
@@ -187,7 +187,7 @@ func TestLonePaymentWithOtherSlots(t *testing.T) {
 }
 
 func TestLonePaymentWithAValidatorDown(t *testing.T) {
-	forEachPausingProtocol(t, func(t *testing.T, w loneNetwork) {
+	forEachPausingProtocol(t, long.Slow, func(t *testing.T, w loneNetwork) {
 		w.validators, w.down = 4, 1
 		if w.protocol.Tolerates(w.validators) == 0 {
 			t.Skip("four validators stop without one")
@@ -206,7 +206,7 @@ func TestLonePaymentWithAValidatorDown(t *testing.T) {
 }
 
 func TestQuietChainFillsItsSlotsOverASlowLink(t *testing.T) {
-	forEachPausingProtocol(t, func(t *testing.T, w loneNetwork) {
+	forEachPausingProtocol(t, long.Slow, func(t *testing.T, w loneNetwork) {
 		rest := func(context.Context, *testing.T, *client.Client) { time.Sleep(60 * w.slot) }
 		for _, w.latency = range []time.Duration{40 * time.Millisecond, 150 * time.Millisecond} {
 			w.withoutPause = false
