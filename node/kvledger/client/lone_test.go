@@ -20,6 +20,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/up"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/client"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
@@ -27,6 +28,13 @@ import (
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
+
+// loneApp is giftApp under the rules of a new chain, about which no node warns.
+func loneApp() kvledger.App[gift] {
+	a := giftApp()
+	a.Rules = 2
+	return a
+}
 
 // loneNetwork is a network with the empty interval of the up command. It runs in virtual time.
 type loneNetwork struct {
@@ -54,7 +62,7 @@ func (r loneResult) reported(kind health.Kind) bool {
 
 // forEachPausingProtocol runs a subtest with up's default network for each protocol that gets a pause.
 func forEachPausingProtocol(t *testing.T, cost long.Cost, test func(*testing.T, loneNetwork)) {
-	for _, entry := range must(app.New(giftApp().Spec())).Protocols {
+	for _, entry := range must(app.New(loneApp().Spec())).Protocols {
 		if !entry.Traits.Forks && cost.Runs(entry.Name, "tendermint") {
 			t.Run(entry.Name, func(t *testing.T) {
 				test(t, loneNetwork{protocol: entry, validators: 5, slot: time.Second, latency: time.Millisecond})
@@ -64,7 +72,7 @@ func forEachPausingProtocol(t *testing.T, cost long.Cost, test func(*testing.T, 
 }
 
 func (w loneNetwork) start(ctx context.Context, s *registry.Scope) (nodes []*app.Node) {
-	a := must(app.New(giftApp().Spec()))
+	a := must(app.New(loneApp().Spec()))
 	h := must(home.New(a.Params(home.Params{Nodes: w.validators, Slot: w.slot, Start: time.Now(), Seed: new(uint64(1))}, nil)))
 	network := simnet.New(simnet.Config{Latency: w.latency})
 	var earlier []string
@@ -144,7 +152,7 @@ func (w loneNetwork) pay(t *testing.T) loneResult {
 		for i := range payments {
 			time.Sleep(time.Until(began.Add(time.Duration(i+1) * gap)))
 			sent := time.Now()
-			_, err := client.Send(ctx, wallet, giftApp(), from(1), one("bob"))
+			_, err := client.Send(ctx, wallet, loneApp(), from(1), one("bob"))
 			require.NoError(t, err)
 			sum += time.Since(sent)
 			longest = max(longest, time.Since(sent))
