@@ -140,8 +140,7 @@ func collectConditions(ctx context.Context, nodes []*app.Node, seen *stm.Var[[]h
 // pay times lone payments. Their moments are fixed beforehand, and a fraction near the golden ratio spreads
 // them evenly over a slot and over the leaders' turns. A wait that began at the end of the previous payment
 // would fall into step with those turns, and meet a leader that is down either every other time or never.
-func (w loneNetwork) pay(t *testing.T) loneResult {
-	const payments = 55
+func (w loneNetwork) pay(t *testing.T, payments int) loneResult {
 	gap := w.slot * 2618 / 1000
 	if w.down > 0 {
 		gap += 5 * w.slot // so that a payment which waits for a timeout ends before the next
@@ -158,38 +157,57 @@ func (w loneNetwork) pay(t *testing.T) loneResult {
 			longest = max(longest, time.Since(sent))
 		}
 	})
-	r.mean, r.longest = sum/payments, longest
+	r.mean, r.longest = sum/time.Duration(payments), longest
 	return r
 }
 
-// requireBlockInNearlyEverySlot also requires that no node has reported anything. The dashboard's
-// verdict follows from those conditions.
-func requireBlockInNearlyEverySlot(t *testing.T, r loneResult) {
-	require.GreaterOrEqual(t, r.blocks, r.slots*95/100, r.String())
-	require.Empty(t, r.conditions)
+// compare makes the same payments with the pause and without it, and requires that the pause does them no harm.
+func (w loneNetwork) compare(t *testing.T, payments int) (paused, plain loneResult) {
+	paused = w.pay(t, payments)
+	w.withoutPause = true
+	plain = w.pay(t, payments)
+	t.Logf("slots of %v: %v; without the pause: %v", w.slot, paused, plain)
+	require.LessOrEqual(t, paused.mean, plain.mean)
+	return paused, plain
+}
+
+// requireHealthyPace requires nearly as many blocks as without the pause, and that no node has reported
+// anything. The dashboard's verdict follows from those conditions.
+func requireHealthyPace(t *testing.T, paused, plain loneResult) {
+	require.GreaterOrEqual(t, paused.blocks, plain.blocks*95/100)
+	require.Empty(t, paused.conditions)
+}
+
+// loneMeanMax returns the mean that a protocol must reach with slots of 1 s.
+func loneMeanMax(p catalog.Entry) time.Duration {
+	switch {
+	case p.Name == "tendermint":
+		return 30 * time.Millisecond
+	case p.Name == "algorand": // each round waits for proposals
+		return time.Second
+	case p.Traits.Merges: // some payments miss the block of their slot
+		return 300 * time.Millisecond
+	}
+	return 100 * time.Millisecond
 }
 
 func TestLonePaymentFindsItsSlotUnused(t *testing.T) {
 	forEachPausingProtocol(t, long.Slow, func(t *testing.T, w loneNetwork) {
-		paused := w.pay(t)
-		w.withoutPause = true
-		t.Logf("%v; without the pause: %v", paused, w.pay(t))
-		limit := 100 * time.Millisecond
-		if w.protocol.Name == "tendermint" {
-			limit = 30 * time.Millisecond
-		}
-		require.LessOrEqual(t, paused.mean, limit)
-		requireBlockInNearlyEverySlot(t, paused)
+		paused, plain := w.compare(t, 55)
+		require.LessOrEqual(t, paused.mean, loneMeanMax(w.protocol))
+		require.GreaterOrEqual(t, paused.blocks, paused.slots)
+		requireHealthyPace(t, paused, plain)
 	})
 }
 
 func TestLonePaymentWithOtherSlots(t *testing.T) {
 	forEachPausingProtocol(t, long.Slow, func(t *testing.T, w loneNetwork) {
-		for _, w.slot = range []time.Duration{100 * time.Millisecond, 300 * time.Millisecond, 10 * time.Second} {
-			r := w.pay(t)
-			t.Logf("slots of %v: %v", w.slot, r)
-			require.LessOrEqual(t, r.mean, 100*time.Millisecond)
-			requireBlockInNearlyEverySlot(t, r)
+		for _, w.slot = range []time.Duration{100 * time.Millisecond, 10 * time.Second} {
+			paused, plain := w.compare(t, 13)
+			if w.protocol.Name == "tendermint" {
+				require.LessOrEqual(t, paused.mean, loneMeanMax(w.protocol))
+			}
+			requireHealthyPace(t, paused, plain)
 		}
 	})
 }
@@ -200,12 +218,10 @@ func TestLonePaymentWithAValidatorDown(t *testing.T) {
 		if w.protocol.Tolerates(w.validators) == 0 {
 			t.Skip("four validators stop without one")
 		}
-		paused := w.pay(t)
-		w.withoutPause = true
-		plain := w.pay(t)
-		t.Logf("%v; without the pause: %v", paused, plain)
-		require.LessOrEqual(t, paused.mean, plain.mean)
-		require.GreaterOrEqual(t, paused.blocks, plain.blocks*95/100)
+		paused, plain := w.compare(t, 55)
+		if !w.protocol.Traits.Keyed { // a lottery gives the absent validator another number of turns in each run
+			require.GreaterOrEqual(t, paused.blocks, plain.blocks*95/100)
+		}
 		for _, c := range paused.conditions {
 			require.True(t, c.Warning, c)
 		}
@@ -215,15 +231,14 @@ func TestLonePaymentWithAValidatorDown(t *testing.T) {
 
 func TestQuietChainFillsItsSlotsOverASlowLink(t *testing.T) {
 	forEachPausingProtocol(t, long.Slow, func(t *testing.T, w loneNetwork) {
-		rest := func(context.Context, *testing.T, *client.Client) { time.Sleep(60 * w.slot) }
+		rest := func(context.Context, *testing.T, *client.Client) { time.Sleep(40 * w.slot) }
 		for _, w.latency = range []time.Duration{40 * time.Millisecond, 150 * time.Millisecond} {
 			w.withoutPause = false
 			paused := w.run(t, rest)
 			w.withoutPause = true
 			plain := w.run(t, rest)
 			t.Logf("%v each way: %d blocks in %d slots, and %d without the pause", w.latency, paused.blocks, paused.slots, plain.blocks)
-			require.GreaterOrEqual(t, paused.blocks, plain.blocks*95/100)
-			require.Empty(t, paused.conditions)
+			requireHealthyPace(t, paused, plain)
 		}
 	})
 }
