@@ -27,9 +27,12 @@ const (
 // timeout still costs payments less than the pause saves them (TestLonePaymentWithAValidatorDown).
 func DefaultEmptyInterval(protocol host.Traits, slot, blockInterval time.Duration) home.Duration {
 	blocksComeBySlot := protocol.Forks || protocol.Ticks
+	// Where a lottery draws the proposers, each round waits for their proposals. The empty block's round
+	// then runs far into the next slot, and with short slots the pause makes payments slower.
+	awaitsProposals := protocol.Keyed && !protocol.Speculates
 	// The pause follows the block interval, so it could move each block of a slower pace into a later slot.
 	slowerPace := blockInterval > slot
-	if blocksComeBySlot || slowerPace || slot > pausingSlotMax {
+	if blocksComeBySlot || awaitsProposals || slowerPace || slot > pausingSlotMax {
 		return 0
 	}
 	margin := min(max(slot/10, marginMin), marginMax)

@@ -27,10 +27,10 @@ func pauseOf(t *testing.T, o Options, dir string) time.Duration {
 	return r.emptyInterval
 }
 
-func TestNewNetworksPauseUnlessTheyFork(t *testing.T) {
+func TestNewNetworksPauseWhereTheProtocolGains(t *testing.T) {
 	for _, entry := range cointest.App().Protocols {
 		want := 900 * time.Millisecond
-		if entry.Traits.Forks {
+		if entry.Traits.Forks || entry.Name == "algorand" {
 			want = 0
 		}
 		require.Equal(t, want, pauseOf(t, defaultOptions(entry.Name), ""), entry.Name)

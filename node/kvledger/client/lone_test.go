@@ -63,7 +63,7 @@ func (r loneResult) reported(kind health.Kind) bool {
 // forEachPausingProtocol runs a subtest with up's default network for each protocol that gets a pause.
 func forEachPausingProtocol(t *testing.T, cost long.Cost, test func(*testing.T, loneNetwork)) {
 	for _, entry := range must(app.New(loneApp().Spec())).Protocols {
-		if !entry.Traits.Forks && cost.Runs(entry.Name, "tendermint") {
+		if up.DefaultEmptyInterval(entry.Traits, time.Second, 0) > 0 && cost.Runs(entry.Name, "tendermint") {
 			t.Run(entry.Name, func(t *testing.T) {
 				test(t, loneNetwork{protocol: entry, validators: 5, slot: time.Second, latency: time.Millisecond})
 			})
@@ -183,8 +183,6 @@ func loneMeanMax(p catalog.Entry) time.Duration {
 	switch {
 	case p.Name == "tendermint":
 		return 30 * time.Millisecond
-	case p.Name == "algorand": // each round waits for proposals
-		return time.Second
 	case p.Traits.Merges: // some payments miss the block of their slot
 		return 300 * time.Millisecond
 	}
