@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
@@ -103,7 +104,7 @@ func (w loneNetwork) run(t *testing.T, use func(context.Context, *testing.T, *cl
 			ledger := api.JSON("GET /ledger", "", func(r *http.Request) (app.Ledger, error) { return first.Ledger(r.Context()) })
 			wallet := clientInMemory(t, api.NewHandler(first, api.Extra{Metrics: http.NotFoundHandler(), Routes: []api.Route{ledger}}))
 			defer wallet.Close()
-			time.Sleep(10 * w.slot)
+			require.NoError(t, env.Sleep(ctx, 10*w.slot))
 
 			seen := stm.NewVar[[]health.Condition](nil)
 			s.Go("health", func(ctx context.Context) error { return collectConditions(ctx, nodes, seen) })
@@ -149,7 +150,7 @@ func (w loneNetwork) pay(t *testing.T, payments int) loneResult {
 	r := w.run(t, func(ctx context.Context, t *testing.T, wallet *client.Client) {
 		began := time.Now()
 		for i := range payments {
-			time.Sleep(time.Until(began.Add(time.Duration(i+1) * gap)))
+			require.NoError(t, env.Sleep(ctx, time.Until(began.Add(time.Duration(i+1)*gap))))
 			sent := time.Now()
 			_, err := client.Send(ctx, wallet, loneApp(), from(1), one("bob"))
 			require.NoError(t, err)
@@ -229,7 +230,9 @@ func TestLonePaymentWithAValidatorDown(t *testing.T) {
 
 func TestQuietChainFillsItsSlotsOverASlowLink(t *testing.T) {
 	forEachPausingProtocol(t, long.Slow, func(t *testing.T, w loneNetwork) {
-		rest := func(context.Context, *testing.T, *client.Client) { time.Sleep(40 * w.slot) }
+		rest := func(ctx context.Context, t *testing.T, _ *client.Client) {
+			require.NoError(t, env.Sleep(ctx, 40*w.slot))
+		}
 		for _, w.latency = range []time.Duration{40 * time.Millisecond, 150 * time.Millisecond} {
 			w.withoutPause = false
 			paused := w.run(t, rest)
