@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/light/lighthttp"
@@ -52,7 +53,9 @@ func (n *farNode) count(change int) int {
 func (n *farNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	open := n.count(1)
 	defer n.count(-1)
-	time.Sleep(roundTrip)
+	if err := env.Sleep(r.Context(), roundTrip); err != nil {
+		return nil, err
+	}
 	w := httptest.NewRecorder()
 	if n.openMax > 0 && open > n.openMax {
 		w.WriteHeader(http.StatusTooManyRequests)

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 )
 
 // numberedPages is an endless listing whose queries are the numbers of its pages. Each read finds a newer tip.
@@ -88,8 +88,7 @@ func TestWhatEndsTheFollowingPages(t *testing.T) {
 		"too many bytes":     {third(pageBefore("4", listingBytesMax), nil), 2},
 		"a failure":          {third("", errors.New("the state is pruned")), 2},
 		"a slow disk": {func(int, *Value) error {
-			time.Sleep(listingTimeMax / 2)
-			return nil
+			return env.Sleep(context.Background(), listingTimeMax/2)
 		}, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
@@ -60,8 +61,9 @@ func listSquares(t *testing.T, node http.Handler, entries int) int {
 	var requests atomic.Int32
 	c := clientInMemory(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		requests.Add(1)
-		time.Sleep(40 * time.Millisecond)
-		node.ServeHTTP(w, r)
+		if env.Sleep(r.Context(), 40*time.Millisecond) == nil {
+			node.ServeHTTP(w, r)
+		}
 	}))
 	defer c.Close()
 	began := time.Now()
