@@ -29,7 +29,7 @@ type style struct {
 }
 
 func styles() []style {
-	steps, windows := ahead(chainsync.Protocol()), ahead(facts.Protocol())
+	steps, grants := ahead(chainsync.Protocol()), ahead(facts.Protocol())
 	return []style{
 		{request.Kind[int, int]{Name: "request"}.Protocol(),
 			"request and response", "one request at a time", "nothing",
@@ -48,7 +48,7 @@ func styles() []style {
 			fmt.Sprintf("%d IDs; %s per request", txsubmission.WindowMax, size(txsubmission.RequestBytesMax)), "the server, for new entries; the client while its pool is full"},
 		{facts.Protocol(),
 			"gossip of small signed messages", "priority, then the source's order", "messages that the source pruned",
-			fmt.Sprintf("%d windows of %d messages and %s", windows, facts.FactsMax, size(facts.BytesMax)), "the server, for new messages; the client while `Take` blocks"},
+			fmt.Sprintf("two windows of %d messages and %s, and single messages of a slow client, in up to %d grants", facts.FactsMax, size(facts.BytesMax), grants), "the server, for new messages; the client while `Take` blocks"},
 		{advertise.Protocol(),
 			"gossip of large bodies, announced by ID", "request order", "bodies that no peer still has",
 			fmt.Sprintf("%d bodies of %s", advertise.RequestMax, size(advertise.BodyBytesMax)), "the client, until a peer has the body"},
