@@ -66,8 +66,9 @@ func (s *snapshotExchange) surveyRequest(members *consensus.Set, member consensu
 
 // signedOffers has the newest offer of each other member.
 type signedOffers struct {
-	all       stm.Var[map[consensus.ID]keptOffer] // replaced, never changed
-	witnessed stm.Var[witnessedSnapshot]
+	all         stm.Var[map[consensus.ID]keptOffer] // replaced, never changed
+	witnessed   stm.Var[witnessedSnapshot]
+	neededUntil stm.Var[time.Duration] // witnessedKept after a peer last needed a snapshot, on the monotonic clock
 
 	// These belong to the task that fetches.
 	newest snapshot.Name // of this replica's snapshots, at the last collection
@@ -149,6 +150,9 @@ func (s *snapshotExchange) collectOffers(ctx context.Context, k *snapshot.Keeper
 // relay returns another member's offer if the peer asks for that, or if this replica is no member. It returns
 // only one that names a snapshot in own, since the peer will ask here for the chunks. Otherwise it returns nil.
 func (s *snapshotExchange) relay(ctx context.Context, q offerRequest, own []snapshot.Name) []byte {
+	if s.config.CompareSnapshots && q.purpose() != offerToCompare {
+		s.signed.neededUntil.Store(ctx, env.ClockOf(ctx).Elapsed()+witnessedKept)
+	}
 	all, members := s.signed.all.Load(ctx), s.gossip.members.Load(ctx)
 	if len(all) == 0 || members == nil {
 		return nil

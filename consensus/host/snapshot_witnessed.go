@@ -12,7 +12,7 @@ import (
 )
 
 // witnessedKept bounds how long a witnessedSnapshot holds up pruning. No newer one may ever come, since the
-// members' states may differ from then on.
+// members' states may differ from then on. It is also how long a peer's request for an offer counts.
 const witnessedKept = time.Minute
 
 // witnessedSnapshot is the newest of this replica's snapshots that other members with the weight of Traits.Witness
@@ -56,9 +56,10 @@ func offeredWeight(members *consensus.Set, offers map[consensus.ID]keptOffer, na
 	return weight
 }
 
-// pinWitnessed returns the stored witnessedSnapshot, which the caller must release, or nil.
+// pinWitnessed returns the stored witnessedSnapshot, which the caller must release, or nil. That snapshot keeps
+// the decisions after it beyond Config.Keep, so it stays only while a peer needs one. Such a peer asks again.
 func (s *snapshotExchange) pinWitnessed(ctx context.Context, k *snapshot.Keeper) *snapshot.Snapshot {
-	if !s.config.CompareSnapshots {
+	if !s.config.CompareSnapshots || env.ClockOf(ctx).Elapsed() >= s.signed.neededUntil.Load(ctx) {
 		return nil
 	}
 	height := s.witnessed(ctx, stm.Peek(ctx, k.List)).name.Index

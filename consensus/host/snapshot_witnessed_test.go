@@ -46,6 +46,7 @@ func TestWitnessedSnapshotStaysUntilANewerOneOrItsTimeIsOver(t *testing.T) {
 
 		save(1)
 		offerNewest("of 1", "a", "b")
+		assert.Equal(t, "of 1", relayed(offerToFetch))
 		assert.Equal(t, []uint64{1, 3, 4}, save(2, 3, 4))
 
 		offerNewest("of 4", "a")
@@ -58,7 +59,13 @@ func TestWitnessedSnapshotStaysUntilANewerOneOrItsTimeIsOver(t *testing.T) {
 		assert.Equal(t, "of 6", relayed(offerToFetch))
 
 		assert.NoError(t, env.Sleep(ctx, witnessedKept+time.Second))
+		relayed(offerToFetch)
 		assert.Equal(t, []uint64{9, 10}, save(10))
+
+		assert.NoError(t, env.Sleep(ctx, witnessedKept))
+		offerNewest("of 10", "a", "b")
+		assert.Equal(t, "of 10", relayed(offerToCompare))
+		assert.Equal(t, []uint64{12, 13}, save(11, 12, 13), "no peer needs a snapshot")
 		return nil
 	}).Err)
 }
