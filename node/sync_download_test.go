@@ -104,7 +104,7 @@ func TestProgressCountsTheStagedBytes(t *testing.T) {
 		}
 		r.Contains(rigQuery(r, progress), ": 0 of 10 bytes")
 		r.peer(s.cfg, "peer", sending(s.current.target, unchanged))
-		r.NoError(s.current.fromPeer(r.ctx, "peer"))
+		r.NoError(s.current.fromPeer(r.ctx, "peer", false))
 		r.Contains(rigQuery(r, progress), ": 10 of 10 bytes")
 	})
 }
@@ -191,6 +191,21 @@ func TestPartsComeFromFourPeersOnceTheWitnessHasSentOne(t *testing.T) {
 		atOnce, err = askedAtOnce("a")
 		r.ErrorIs(err, errUnconfirmed)
 		r.Equal(1, atOnce)
+	})
+}
+
+func TestPeerThatStillMeasuresKeepsNoPartFromTheOthers(t *testing.T) {
+	runRig(t, func(r *rig) {
+		s := r.downloading(3 * staging.PartBytes)
+		r.peer(s.cfg, "ready", sending(s.current.target, func(*snapshotAnswer) { r.sleep(time.Second) }))
+		var complete bool
+		r.peer(s.cfg, "measuring", answering(snapshotProtocol(), func(snapshotQuestion) snapshotAnswer {
+			r.sleep(measureWait)
+			complete = s.current.complete(r.ctx)
+			return snapshotAnswer{Busy: true}
+		}))
+		r.NoError(s.current.fromPeers(r.ctx, []p2p.PeerID{"ready", "measuring"}, ""))
+		r.True(complete)
 	})
 }
 

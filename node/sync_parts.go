@@ -33,6 +33,12 @@ func (r *partReader) ask(ctx context.Context, kind uint8, index uint64) (snapsho
 	return a, err
 }
 
+// open waits until the peer has opened the state. A peer that lacks it, or cannot seek, answers at once.
+func (r *partReader) open(ctx context.Context) error {
+	_, err := r.ask(ctx, askSeek, 0)
+	return err
+}
+
 func (r *partReader) read(ctx context.Context, index uint64) ([]byte, error) {
 	t := r.download.target
 	a, err := r.ask(ctx, askPart, index)

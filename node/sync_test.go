@@ -38,7 +38,7 @@ func TestOnlyPartsOfTheVerifiedSnapshotAreStaged(t *testing.T) {
 		s := r.downloading(10)
 		fetch := func(change func(*snapshotAnswer)) error {
 			r.peer(s.cfg, "peer", sending(s.current.target, change))
-			return s.current.fromPeer(r.ctx, "peer")
+			return s.current.fromPeer(r.ctx, "peer", false)
 		}
 		r.ErrorIs(fetch(func(a *snapshotAnswer) { a.Busy = true }), errBusy)
 		r.ErrorIs(fetch(func(a *snapshotAnswer) { a.Block[0]++ }), statesync.ErrNone)
@@ -55,7 +55,7 @@ func TestSlowSourceIsGivenUp(t *testing.T) {
 	runRig(t, func(r *rig) {
 		s := r.downloading(3 * staging.PartBytes)
 		r.peer(s.cfg, "peer", sending(s.current.target, func(*snapshotAnswer) { r.sleep(50 * time.Second) }))
-		r.ErrorIs(s.current.fromPeer(r.ctx, "peer"), statesync.ErrSlow)
+		r.ErrorIs(s.current.fromPeer(r.ctx, "peer", false), statesync.ErrSlow)
 		r.EqualValues(2, s.staged(r.ctx))
 	})
 }
