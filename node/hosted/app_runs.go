@@ -35,12 +35,13 @@ func (a *app) BlockInRun(ctx context.Context, earlier []chain.Block, d consensus
 // ParentInRun returns the last of the earlier blocks of a run, or else the tip. It reports whether that
 // is the block before a height, which it is not if a crash has left the chain ahead of the decision log.
 func (a *app) ParentInRun(ctx context.Context, earlier []chain.Block, height uint64) (parent chain.Tip, next bool) {
+	var err error // of ctx, which Apply then reports
 	if len(earlier) > 0 {
 		parent = earlier[len(earlier)-1].Header.Tip()
 	} else {
-		parent = stm.Peek(ctx, a.tip)
+		parent, err = stm.Query(ctx, a.tip)
 	}
-	return parent, uint64(parent.BlockNo)+1 == height
+	return parent, err == nil && uint64(parent.BlockNo)+1 == height
 }
 
 // stateInRun returns the Outcome.State of a block, or nil if the block changes the validators.
