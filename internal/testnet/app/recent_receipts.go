@@ -19,10 +19,14 @@ const recentBlocks = 4
 // blockReceipts holds the receipts of one block by transaction.
 type blockReceipts map[chain.Hash]spec.Receipt
 
-// receiptCache is keyed by the hash of a block, so a rollback makes no entry wrong.
-type receiptCache = loadcache.Cache[chain.Hash, blockReceipts]
+// receiptCache is keyed by the hash of a block, so a rollback makes no entry wrong. It is an interface, so that
+// programs do not compile the cache's generic types again.
+type receiptCache interface {
+	Get(ctx context.Context, block chain.Hash, load func(context.Context) (blockReceipts, error)) (blockReceipts, error)
+}
 
-func newReceiptCache() *receiptCache {
+//go:noinline
+func newReceiptCache() receiptCache {
 	return loadcache.New[chain.Hash](loadcache.Config[blockReceipts]{Capacity: recentBlocks, TTL: time.Hour})
 }
 
