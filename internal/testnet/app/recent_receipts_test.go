@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/loadcache"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/stm"
@@ -76,7 +77,7 @@ func TestOlderBlockIsNeitherDecodedNorHeld(t *testing.T) {
 		n.askAll(t, n.Public(), height)
 	}
 	require.Zero(t, n.decoded)
-	require.Zero(t, stm.Peek(t.Context(), n.receipts.Len))
+	require.Zero(t, stm.Peek(t.Context(), n.receipts.(*loadcache.Cache[chain.Hash, blockReceipts]).Len))
 }
 
 func TestReplacedBlockHasItsOwnReceiptsAndTheCacheIsBounded(t *testing.T) {
@@ -85,7 +86,7 @@ func TestReplacedBlockHasItsOwnReceiptsAndTheCacheIsBounded(t *testing.T) {
 		n.chain.headers[countedTip-1] = chain.NewHeader(chain.Fields{Slot: countedTip, BlockNo: countedTip, Prev: chain.Hash{fork}}, nil)
 		n.askAll(t, n.Node, countedTip)
 	}
-	require.Equal(t, recentBlocks, stm.Peek(t.Context(), n.receipts.Len))
+	require.Equal(t, recentBlocks, stm.Peek(t.Context(), n.receipts.(*loadcache.Cache[chain.Hash, blockReceipts]).Len))
 }
 
 func TestNewBlockIsSearchedIfItsResultsFail(t *testing.T) {
