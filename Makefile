@@ -83,7 +83,7 @@ bench-trace:
 	go test -run '^$$' -bench . -benchmem ./trace/...
 
 testnet:
-	go run ./examples/testnet
+	go run ./cmd/synod
 
 # Chain selection and the mempool, beside their baselines (bench/README.md). A quarter of an hour.
 .PHONY: bench-chain
