@@ -30,6 +30,9 @@ func ExampleCommit() {
 	// Output: 0 1
 }
 
+// Backlog returns what a producer can put into a block.
+func (p pool) Backlog(tx *stm.Tx) []string { return p.txs.Get(tx) }
+
 // One condition can span two components.
 func ExampleAwait() {
 	ctx := context.Background()
@@ -39,7 +42,7 @@ func ExampleAwait() {
 	var tip int
 	var txs []string // assigned in the body, never appended to: it may run again
 	err := stm.Await(ctx, func(tx *stm.Tx) bool {
-		tip, txs = c.Tip(tx), p.Snapshot(tx)
+		tip, txs = c.Tip(tx), p.Backlog(tx)
 		return tip > 0 && len(txs) > 0
 	})
 	if err != nil {
