@@ -83,12 +83,12 @@ func (x *Index) readPage(ctx context.Context, r pageRequest) (page api.HistoryPa
 // itemsBefore returns the items of a page, and the cursor of the next page if there may be one.
 func (x *Index) itemsBefore(ctx context.Context, v view, s selection, before place) (_ []api.HistoryItem, next string, _ error) {
 	found := collected{items: []api.HistoryItem{}}
-	blocks := x.blocksWith(s.terms[0], v.Since, before.height)
+	blocks := x.blocksWithFirst(s, v.Since, before.height)
 	if len(s.terms) == 2 {
-		blocks = x.blocksWithBoth(s.terms[0], s.terms[1], v.Since, before.height)
+		blocks = x.blocksWithBoth(s, v.Since, before.height)
 	}
 	if s.isFiltered() {
-		blocks = x.withMarks(blocks, v.Since, before.height)
+		blocks = x.withTerm(blocks, markTerm(), v.Since, before.height)
 	}
 	for block, err := range blocks {
 		if err != nil {
@@ -139,6 +139,15 @@ func (x *Index) blocksWith(t term, since, top chain.BlockNo) iter.Seq2[matches, 
 	}
 }
 
+// blocksWithFirst is blocksWith for the first term of a selection, in either spelling.
+func (x *Index) blocksWithFirst(s selection, since, top chain.BlockNo) iter.Seq2[matches, error] {
+	blocks := x.blocksWith(s.terms[0], since, top)
+	if s.spelled != nil {
+		return x.withTerm(blocks, *s.spelled, since, top)
+	}
+	return blocks
+}
+
 // newestBlock returns the first block of blocksWith, or one without numbers.
 func (x *Index) newestBlock(t term, since, top chain.BlockNo) (matches, error) {
 	for block, err := range x.blocksWith(t, since, top) {
@@ -147,17 +156,18 @@ func (x *Index) newestBlock(t term, since, top chain.BlockNo) (matches, error) {
 	return matches{}, nil
 }
 
-// blocksWithBoth is blocksWith for two terms. Each term skips to the other's next block, so the search
-// costs as much as the rarer term. Keys for each pair of a kind and a value would nearly double the index.
+// blocksWithBoth is blocksWith for a selection's two terms, a and b. Each skips to the other's next block, so the
+// search costs as much as the rarer term. Keys for each pair of a kind and a value would nearly double the index.
 //
 // A new scan seeks in every level of the store, and a larger store has more levels. So the scan of a
 // goes on for as long as b has the same blocks.
-func (x *Index) blocksWithBoth(a, b term, since, top chain.BlockNo) iter.Seq2[matches, error] {
+func (x *Index) blocksWithBoth(s selection, since, top chain.BlockNo) iter.Seq2[matches, error] {
+	b := s.terms[1]
 	return func(yield func(matches, error) bool) {
 		lookups := 0
 	search:
 		for top > since {
-			for first, err := range x.blocksWith(a, since, top) {
+			for first, err := range x.blocksWithFirst(s, since, top) {
 				if err != nil || lookups >= lookupsMax {
 					yield(matches{height: first.height, unsearched: true}, err)
 					return

@@ -27,6 +27,10 @@ var errBehind = errors.New("the history has not reached the cursor")
 type selection struct {
 	api.HistoryFilter
 	terms []term // that an item must all have, unless it is a mark
+
+	// spelled, if set, may stand in for the first of the terms. It is the term of the value as the filter
+	// spells it. Until its repair, a block that release v0.10.0 has indexed may have an item only under that.
+	spelled *term
 }
 
 func (x *Index) selectionOf(f api.HistoryFilter) (selection, error) {
@@ -37,6 +41,9 @@ func (x *Index) selectionOf(f api.HistoryFilter) (selection, error) {
 			return s, invalid("value: %w", err)
 		}
 		s.terms = append(s.terms, word{valueRole, value}.term())
+		if value != f.Value {
+			s.spelled = new(word{valueRole, f.Value}.term())
+		}
 	}
 	if f.Kind != "" {
 		s.terms = append(s.terms, word{kindRole, f.Kind}.term())
@@ -48,6 +55,18 @@ func (x *Index) selectionOf(f api.HistoryFilter) (selection, error) {
 }
 
 func (s selection) isFiltered() bool { return s.HistoryFilter != api.HistoryFilter{} }
+
+// alternatives returns lists of terms. An item is selected if it has all terms of any list.
+func (s selection) alternatives() [][]term {
+	lists := [][]term{s.terms}
+	if s.spelled != nil {
+		lists = append(lists, append([]term{*s.spelled}, s.terms[1:]...))
+	}
+	if s.isFiltered() {
+		lists = append(lists, []term{markTerm()})
+	}
+	return lists
+}
 
 // showsOnlyHeight reports whether an item is a mark that must be sent beside the items. A loop over one kind
 // relies on an event of that kind in each item. A loop over a value meets items of every shape anyway.
@@ -176,14 +195,17 @@ func (x *Index) stepAfter(ctx context.Context, v view, s selection, after cursor
 
 // firstCandidate returns a height from first to top, below which no block from first on has a selected item.
 func (x *Index) firstCandidate(s selection, first, top chain.BlockNo) (chain.BlockNo, error) {
-	candidate := first
-	for _, t := range s.terms {
-		var err error
-		if candidate, err = x.oldestBlock(t, candidate, top); err != nil {
-			return 0, err
+	for _, terms := range s.alternatives() {
+		candidate := first
+		for _, t := range terms {
+			var err error
+			if candidate, err = x.oldestBlock(t, candidate, top); err != nil {
+				return 0, err
+			}
 		}
+		top = candidate
 	}
-	return x.oldestBlock(markTerm(), first, candidate)
+	return top, nil
 }
 
 // oldestBlock returns the lowest height from first to top that has a term, or top if there is none. The keys
@@ -204,13 +226,15 @@ func (x *Index) oldestBlock(t term, first, top chain.BlockNo) (chain.BlockNo, er
 }
 
 // selectedIn returns the selected items of a block, in order.
-func (x *Index) selectedIn(height chain.BlockNo, s selection) ([]uint32, error) {
-	numbers, err := x.numbersIn(height, s.terms)
-	if err != nil || !s.isFiltered() {
-		return numbers, err
+func (x *Index) selectedIn(height chain.BlockNo, s selection) (selected []uint32, _ error) {
+	for _, terms := range s.alternatives() {
+		numbers, err := x.numbersIn(height, terms)
+		if err != nil {
+			return nil, err
+		}
+		selected = union(selected, numbers)
 	}
-	marks, err := x.numbersIn(height, []term{markTerm()})
-	return union(numbers, marks), err
+	return selected, nil
 }
 
 // numbersIn returns the items of a block that have all terms, in order.

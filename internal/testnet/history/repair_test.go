@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -123,5 +124,46 @@ func TestIndexServesAndGrowsDuringItsRepair(t *testing.T) {
 		s.settle()
 		require.Equal(t, []string{"old", "new"}, during)
 		require.Equal(t, []string{"old"}, namesOf(s.pages(api.HistoryFilter{Value: "slow"})))
+	})
+}
+
+func TestSpellingThatTheReleaseFoundIsFoundBeforeItsRepair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		for range lookupsMax { // so that a stream skips blocks by the index
+			s.addAsReleased()
+		}
+		s.addAsReleased(entry("spelled", "alice", "k", "@bob"), entry("other kind", "alice", "other", "@bob"))
+		s.addAsReleased(entry("plain", "alice", "k", "bob"))
+		s.addAsReleased(entry("both", "alice", "k", "bob", "@bob"), entry("beside", "alice", "k", "@bob"))
+		s.addAsReleased(entry("holds the repair", "alice", "k", "@slow"))
+		held := make(chan struct{})
+		release := sync.OnceFunc(func() { close(held) })
+		defer release()
+		s.canonical = func(value string) (string, error) {
+			if value == "@slow" {
+				<-held
+			}
+			return canonical(value)
+		}
+		s.start().add(entry("new", "alice", "k", "@bob"))
+		check := func() {
+			for kind, want := range map[string][]string{
+				"":  {"spelled", "other kind", "plain", "both", "beside", "new"},
+				"k": {"spelled", "plain", "both", "beside", "new"},
+			} {
+				f := api.HistoryFilter{Kind: kind, Value: "@bob"}
+				require.Equal(t, want, namesOf(s.pages(f)), "pages of %+v", f)
+				filter, err := s.index.selectionOf(f)
+				require.NoError(t, err)
+				read, err := s.index.stepAfter(t.Context(), s.index.view.Load(t.Context()), filter, s.index.genesis)
+				require.NoError(t, err)
+				require.Equal(t, want, namesOf(read.items), "stream of %+v", f)
+			}
+		}
+		check()
+		release()
+		s.settle()
+		check()
 	})
 }
