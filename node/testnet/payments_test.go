@@ -315,6 +315,22 @@ func TestARelaunchedChainRefusesTheNamesThatItsStateMayHold(t *testing.T) {
 	})
 }
 
+func TestARelaunchedNodeThatGetsItsStateLateRefusesThoseNamesToo(t *testing.T) {
+	simulatePayers(t, func(w *payers) {
+		old, st := store.NewMemory(), store.NewMemory()
+		w.run(fullNode{store: old}, func(on attached) { w.paid(on, "a") })
+		exported := w.exported(old)
+		w.from = exported
+		w.launch(env.Now(w.ctx).Add(time.Minute))
+		w.from.File = "" // as in a pod, until the operator mounts the file
+		w.run(fullNode{store: st}, func(attached) {})
+		w.from = exported
+		w.run(fullNode{store: st}, func(on attached) {
+			require.ErrorIs(t, pay(w.ctx, on, "a"), spec.ErrRecordsLost)
+		})
+	})
+}
+
 func TestAPaymentWhoseBlockAStateSyncHasSkippedIsInDoubt(t *testing.T) {
 	simulatePayers(t, func(w *payers) {
 		n := fullNode{store: store.NewMemory(), tuning: home.Tuning{Retain: 150}}

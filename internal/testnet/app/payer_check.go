@@ -45,13 +45,24 @@ func (p *Prepared) markIfNew(ctx context.Context) error {
 		return err
 	}
 	changes := []payment.Change{put(incompleteKey, true)}
-	// A chain without a block has no payment, unless it is relaunched from the state of another.
-	if env.Now(ctx).Before(p.cfg.Genesis.SlotStart(1)) && exportedState(p.cfg.StateFile) == nil {
+	if env.Now(ctx).Before(p.cfg.Genesis.SlotStart(1)) { // the chain has no block, but a relaunch keeps the nonces
 		for _, a := range p.app.attachments {
-			changes = append(changes, put(checkedKey(p.attached.host.named[a.Name].key), true))
+			if key := p.attached.host.named[a.Name].key; p.ledger.unusedAtGenesis(p.app.Address(key.Public())) {
+				changes = append(changes, put(checkedKey(key), true))
+			}
 		}
 	}
 	return writeDurably(ctx, p.cfg.Store, changes...)
+}
+
+// unusedAtGenesis reports whether the genesis state shows that an account has made no transaction. A node that
+// lacks the exported state cannot read the account, and may get that state later, as a file or by state sync.
+func (t typed[S, X]) unusedAtGenesis(address string) bool {
+	if t.spec.Account == nil { // such a ledger has no payments
+		return true
+	}
+	account, err := t.spec.Account(t.base.Initial, address)
+	return err == nil && account.Next == 0
 }
 
 func hasKeys(st store.Store, prefix string) (bool, error) {
