@@ -30,5 +30,5 @@
 // An operation holds a few times [AnswerBytesMax] in memory, whatever the snapshot's size. A caller
 // that distrusts the sender needs a trusted [Name], and learns of forged chunks only after the last.
 // A receiver stores a whole copy, and does not begin unless its disk has room: see [Store.Room].
-// A view serves four receivers at a time, and does not outlast a restart.
+// A view serves four receivers at a time, and four more through [Store.ServeMember]. It does not outlast a restart.
 package snapshot

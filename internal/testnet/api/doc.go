@@ -20,6 +20,6 @@
 // Of a server made by [NewServer]: headers, bodies, and the time to read and to answer a request. Of a handler: requests under way (256), lists of blocks
 // under way (8) and subscribers (1,024), each 503 above that and a few spare places for other addresses;
 // blocks (1,000) and transfers (20,000) in a list, which then ends early; 50 events a
-// second to a subscriber, who is dropped when one cannot be written within 10 s. Of a client: 16 MiB an answer, 64 KiB an event.
+// second to a subscriber, who is dropped when one cannot be written within 10 s. Of a client: 16 MiB an answer, or 64 MiB one with blocks; 64 KiB an event.
 // A submission counts once its body has arrived, each probe has places of its own, and a route computes four answers at a time.
 package api
