@@ -93,6 +93,9 @@ func (a *admission[S, X]) run(ctx context.Context, raw []byte) (*local[X], error
 func (a *admission[S, X]) parse(raw []byte, tip chain.Tip) error {
 	raw = bytes.Clone(raw)
 	x, err := a.p.cfg.Ledger.Parse(raw)
+	if isLocal(err) { // other nodes may take the transaction, so its client must not be told that it is malformed
+		return err
+	}
 	if err != nil {
 		return &MalformedError{a.id, err}
 	}

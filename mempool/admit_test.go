@@ -281,6 +281,18 @@ func TestLocalFailureAtTheQueueIsNotTakenForAFullPool(t *testing.T) {
 	require.ErrorIs(t, err, ledger.ErrLocal)
 }
 
+func TestLocalFailureOfParseIsNoVerdict(t *testing.T) {
+	_, cfg := pricedConfig(Limits{CountMax: 10})
+	cfg.Ledger = unableToParse{}
+	p, _, err := openIdle(t.Context(), cfg)
+	require.NoError(t, err)
+	_, submitted := p.Submit(t.Context(), nth(0).raw())
+	for _, err := range []error{submitted, p.Offer(t.Context(), nth(0).raw())} {
+		require.ErrorIs(t, err, ledger.ErrLocal)
+		require.NotErrorIs(t, err, ErrMalformed)
+	}
+}
+
 func TestClosedPoolNamesItsFirstCauseAndKeepsWhatIsDurable(t *testing.T) {
 	ctx := t.Context()
 	p, _ := idlePool(t)
