@@ -42,6 +42,11 @@ func (p permanent) Unwrap() error { return p.error }
 // errWaiting says that nothing is wrong, but the chain has not come far enough.
 var errWaiting = errors.New("waiting for a final block")
 
+// isFailure reports whether an error counts towards the limit of [Retry].
+func isFailure(err error) bool {
+	return err != nil && !errors.Is(err, errWaiting) && !errors.As(err, new(permanent))
+}
+
 // HasStatus reports whether err is a node's answer with an HTTP status.
 func HasStatus(err error, status int) bool {
 	answer, ok := errors.AsType[*api.StatusError](err)

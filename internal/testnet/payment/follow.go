@@ -26,6 +26,9 @@ func (p *payment) poll(ctx context.Context) (api.Tx, error) {
 	} else {
 		p.payer.lines.leave(p)
 	}
+	if isFailure(err) && p.hasMovedUp(ctx) {
+		err = fmt.Errorf("%w: %v", errWaiting, err)
+	}
 	return final, err
 }
 

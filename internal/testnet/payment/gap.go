@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/store"
 )
 
@@ -42,6 +43,24 @@ func (p *payment) fillGap(ctx context.Context) error {
 		}
 	}
 	return errWaiting
+}
+
+// hasMovedUp reports whether the node has taken earlier nonces since the last call. A whole batch has its nonces
+// at once, so its last payment may be refused for longer than Order.RetryFor while a busy node takes the others.
+// Only a higher nonce counts, so the nodes behind a balancer cannot keep a payment waiting by disagreeing.
+func (p *payment) hasMovedUp(ctx context.Context) bool {
+	r := p.entry.record
+	if r == nil || !r.Batched {
+		return false
+	}
+	ctx, cancel := env.WithTimeout(ctx, rehearsalMax) // a silent node must not double the time of each attempt
+	defer cancel()
+	account, err := p.account(ctx)
+	if err != nil || account.Next <= p.reached || account.Next > r.Nonce {
+		return false
+	}
+	p.reached = account.Next
+	return true
 }
 
 var errNoEarlier = errors.New("the journal has no transaction for it")

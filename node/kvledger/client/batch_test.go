@@ -1,9 +1,12 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -256,6 +259,41 @@ func TestQueuedPaymentEndsAlthoughItIsQueuedAnew(t *testing.T) {
 		require.ErrorIs(c, err, client.ErrPending)
 		require.ErrorContains(c, err, "nonce 1 waits for nonce 0")
 		require.Less(c, time.Since(began), 40*time.Second)
+	})
+}
+
+// The node takes one more nonce every two seconds, so the last payments are refused for longer than RetryFor.
+func TestBatchWaitsWhileABusyNodeTakesItsEarlierNonces(t *testing.T) {
+	const payments, taken = 12, 10
+	onFarChain(t, giftApp(), 1, func(c *farChain) {
+		began, journal := time.Now(), store.NewMemory()
+		var batch atomic.Pointer[[]string]
+		wallet := c.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+			switch r.URL.Path {
+			case "/txs":
+				batch.Store(new(batchOf(r)))
+			case "/tx":
+				raw := must(io.ReadAll(r.Body))
+				r.Body = io.NopCloser(bytes.NewReader(raw))
+				nonce := slices.Index(*batch.Load(), hex.EncodeToString(raw))
+				if nonce < taken && time.Since(began) >= time.Duration(nonce)*2*time.Second {
+					node.ServeHTTP(w, r)
+					return
+				}
+			default:
+				node.ServeHTTP(w, r)
+				return
+			}
+			w.WriteHeader(http.StatusServiceUnavailable)
+		})
+		wallet.RetryFor = 5 * time.Second
+		errs := together(payments, func(i int) error { return c.payOnce(c.Context(), wallet, journal, i, from(1), one("bob")) })
+		require.NoError(c, errors.Join(errs[:taken]...))
+		for _, err := range errs[taken:] {
+			require.ErrorIs(c, err, client.ErrPending)
+		}
+		require.Less(c, time.Since(began), 40*time.Second, "a standstill ends the wait")
+		require.Equal(c, taken, c.total("bob"))
 	})
 }
 
