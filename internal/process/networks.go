@@ -64,7 +64,7 @@ func (g *Guard) chooseFile() (err error) {
 	}
 	// A store that is far ahead of the file has run elsewhere, perhaps on another network, whose record must stay.
 	file, _ := readGuardFile(g.files, named) // the guard reads it again, and reports the error
-	if file.generation > 0 && g.generation > file.generation+lagMax {
+	if file.generation > 0 && g.generationAgainst(file.generation) > file.generation+lagMax {
 		g.config.File, g.unowned = furtherFile(named, genesis), false
 	}
 	return nil

@@ -87,6 +87,50 @@ func TestTheOnlyStoreStartsWhateverHappensToItsFileAndTheClock(t *testing.T) {
 	}
 }
 
+func TestACopyThatHasStartedElsewhereStaysStale(t *testing.T) {
+	for name, origin := range map[string]func(*site) (original, older *store.Memory){
+		"an empty store": func(*site) (_, _ *store.Memory) { return store.NewMemory(), store.NewMemory() },
+		"a copy": func(s *site) (_, _ *store.Memory) {
+			st := store.NewMemory()
+			s.NoError(s.start(st))
+			return st, st.Reopen()
+		},
+		"a copy from v0.10.0": func(s *site) (_, _ *store.Memory) {
+			st := s.storeOfV0100(1000)
+			return st, st.Reopen()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.genesis = chain.Hash{'A'}
+			original, older := origin(s)
+			s.NoError(s.run(original, time.Minute))
+			for _, elsewhere := range []string{"second", "third"} {
+				s.file, s.clock = elsewhere, s.clock+time.Hour
+				s.NoError(s.start(older))
+				s.file = "f"
+				s.ErrorIs(s.start(older), process.ErrStale)
+			}
+			s.NoError(s.start(original))
+
+			s.file, s.returning = "fourth", true
+			s.NoError(s.start(older))
+			s.file, s.returning = "f", false
+			s.NoError(s.start(older), "a return has made it safe")
+			s.ErrorIs(s.start(original), process.ErrStale)
+		})
+	}
+}
+
+func TestACopyFromARehearsedUpgradeStaysStale(t *testing.T) {
+	s := newSite(t)
+	older := s.storeOfV0100(900)
+	original := s.storeOfV0100(1000)
+	s.NoError(newSite(t).startWith('A', older))
+	s.ErrorIs(s.startWith('A', older), process.ErrStale)
+	s.NoError(s.startWith('A', original))
+}
+
 func TestAReturnPassesTheLostStoreAlthoughTheFileWentBackToo(t *testing.T) {
 	s := newSite(t)
 	lost := s.storeOfV0100(1000)
@@ -145,7 +189,8 @@ func TestAFileOfV0100GoesOnGuardingItsStore(t *testing.T) {
 	s.ErrorIs(s.startWith('B', store.NewMemory()), process.ErrStale, "the file may be of any genesis")
 
 	movedIn, elsewhere := store.NewMemory(), newSite(t)
-	s.NoError(elsewhere.startWith('C', movedIn))
+	elsewhere.genesis = chain.Hash{'C'}
+	s.NoError(elsewhere.run(movedIn, time.Hour))
 	s.NoError(s.startWith('C', movedIn))
 	s.Equal("1000\n", string(s.files["f"]), "another network must not replace the record")
 	s.ErrorIs(s.startWith('A', store.NewMemory()), process.ErrStale)
