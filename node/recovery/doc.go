@@ -63,7 +63,8 @@
 //
 // A Guard cannot notice that its file was rolled back together with the store, that a key runs in
 // two places, or the loss of only the last two seconds before a crash. The default file is found by the
-// store's real path, so it does not reveal an older copy at another path.
+// store's real path, so it does not reveal an older copy at another path. A copy that runs there is
+// accepted at the first path once its count has caught up, so destroy it.
 //
 // Without its file, a guard knows of former stores only by the clock. If that clock has gone back since such
 // a store first started, the store may be accepted again. And if the clock was ahead, a store that later
