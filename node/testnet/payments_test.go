@@ -55,11 +55,18 @@ type fullNode struct {
 }
 
 func simulatePayers(t *testing.T, script func(*payers)) {
+	simulatePayersOf(t, func(*tallyProgram) {}, script)
+}
+
+// simulatePayersOf lets a test edit the description of the ledger first.
+func simulatePayersOf(t *testing.T, edit func(*tallyProgram), script func(*payers)) {
 	w := &payers{T: t}
 	ledger := freeTally()
 	ledger.Charge = w.charge
+	program := ledger.Spec()
+	edit(&program)
 	var err error
-	w.app, err = app.New(ledger.Spec().Attach("payer", func(ctx context.Context, _ *registry.Scope, on attached) ([]mesh.Session, error) {
+	w.app, err = app.New(program.Attach("payer", func(ctx context.Context, _ *registry.Scope, on attached) ([]mesh.Session, error) {
 		if on.Key.IsZero() {
 			w.started.Store(ctx, &on)
 		}
@@ -371,6 +378,21 @@ func TestAStoreThatLacksPaymentsRefusesUnknownNames(t *testing.T) {
 		w.run(fullNode{store: w.restored(own)}, func(on attached) { w.paid(on, "a", "b", "c") })
 		w.run(fullNode{store: older, resumeAt: "3"}, func(on attached) { w.paid(on, "d") })
 		w.run(fullNode{store: older}, func(on attached) { w.paid(on, "e") })
+	})
+}
+
+func TestSendFailsOnALedgerWithoutAccounts(t *testing.T) {
+	withoutAccounts := func(p *tallyProgram) { p.Account, p.Wallet = nil, spec.Wallet{} }
+	simulatePayersOf(t, withoutAccounts, func(w *payers) {
+		st := store.NewMemory()
+		refused := func(on attached) {
+			ctx, cancel := env.WithTimeout(w.ctx, time.Minute)
+			defer cancel()
+			require.ErrorContains(t, pay(ctx, on, "a"), "this ledger has no accounts")
+			w.sleep(10 * time.Second) // so that the checkpoint has blocks
+		}
+		w.run(fullNode{store: st}, refused)
+		w.run(fullNode{store: w.restored(st)}, refused)
 	})
 }
 

@@ -94,7 +94,7 @@ func (p *payer) checkRecords(ctx context.Context) error {
 			return err
 		}
 	}
-	if incomplete == nil && passed != nil {
+	if incomplete == nil && passed != nil && p.node.app.hasAccounts { // without nonces to compare, each payment fails anyway
 		explained, next, err := p.compareNonces(ctx)
 		if err == nil && explained >= next {
 			err = writeDurably(ctx, st, put(checkedKey(p.key), true))
