@@ -14,7 +14,7 @@ var (
 
 	// ErrPaymentInDoubt says that the ledger refuses the payment's transaction and the node's pool has given it up,
 	// or that the node lacks the block that has used its nonce. Read the chain before you pay under another name.
-	// From then on, only a repeat of its own name submits the transaction again.
+	// From then on, only a repeat of its own name submits the transaction again, and that may run beside a replacement.
 	ErrPaymentInDoubt = errors.New("the payment cannot be signed again, so read the chain before you pay under another name")
 
 	// ErrRecordsLost says that the node's store was lost or restored, or its chain relaunched, and that the
