@@ -14,6 +14,8 @@
 // A guard cannot notice that its file was rolled back together with the store, that a key runs in two
 // places, or the loss of only the last two seconds before a crash. Without its file it continues from the
 // clock, so a clock that has gone back since a former store's first start can leave that store acceptable.
+// A copy that runs at another path is accepted at the first path once its count has caught up, or once it
+// has started more than 64 times without a file.
 //
 // Package node imports this package, so it must not import a storage engine or Prometheus.
 package process

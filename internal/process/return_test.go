@@ -122,6 +122,40 @@ func TestACopyThatHasStartedElsewhereStaysStale(t *testing.T) {
 	}
 }
 
+func TestAStoreThatHasRejoinedElsewherePassesTheLostStoresFile(t *testing.T) {
+	s := newSite(t)
+	lost, next := store.NewMemory(), store.NewMemory()
+	s.NoError(s.run(lost, time.Minute))
+	result := sim.Run(1, func(ctx context.Context) error {
+		ctx = s.files.Mount(ctx)
+		if err := env.Sleep(ctx, s.clock+time.Hour); err != nil {
+			return err
+		}
+		g, err := process.ReplaceGuard(ctx, process.GuardConfig{File: "elsewhere", Store: next, Key: "k"})
+		if err != nil {
+			return err
+		}
+		return g.Advance(ctx)
+	})
+	s.NoError(result.Err)
+	s.NoError(s.start(next))
+	s.ErrorIs(s.start(lost), process.ErrStale)
+}
+
+func TestAStoreThatAlwaysLosesItsFileKeepsABoundedListOfLeaps(t *testing.T) {
+	s, st := newSite(t), store.NewMemory()
+	for range 200 {
+		clear(s.files)
+		s.clock += time.Hour
+		s.NoError(s.start(st))
+	}
+	raw, err := st.Get([]byte("k/leaps"))
+	s.NoError(err)
+	var leaps [][]uint64
+	s.NoError(chain.Unmarshal(raw, &leaps))
+	s.Len(leaps, 64)
+}
+
 func TestACopyFromARehearsedUpgradeStaysStale(t *testing.T) {
 	s := newSite(t)
 	older := s.storeOfV0100(900)
@@ -189,6 +223,8 @@ func TestAFileOfV0100GoesOnGuardingItsStore(t *testing.T) {
 	s.ErrorIs(s.startWith('B', store.NewMemory()), process.ErrStale, "the file may be of any genesis")
 
 	movedIn, elsewhere := store.NewMemory(), newSite(t)
+	s.NoError(elsewhere.startWith('C', movedIn))
+	s.ErrorIs(s.startWith('C', movedIn), process.ErrStale, "only its leap to the clock is ahead of the file")
 	elsewhere.genesis = chain.Hash{'C'}
 	s.NoError(elsewhere.run(movedIn, time.Hour))
 	s.NoError(s.startWith('C', movedIn))
